@@ -213,6 +213,7 @@ public sealed class ActorPhysicsClient : IAsyncDisposable
         if (payload.Length > _core.Options.MaxPayloadBytes)
         {
             ClientMetrics.Refused(ResponseOutcome.TooLarge);
+            _core.Failures.Count(nameof(ResponseOutcome.TooLarge));
             throw new RequestRefusedException(
                 ResponseOutcome.TooLarge, $"{payload.Length} bytes are more than this client sends ({_core.Options.MaxPayloadBytes}).");
         }

@@ -36,7 +36,7 @@ internal sealed class ClientCore : IAsyncDisposable
     {
         Options = options;
         _run = new ProcessRun(Runtime.NextId());
-        _pool = new PendingRequestPool(options.InlineContinuations);
+        _pool = new PendingRequestPool(options.InlineContinuations, Failures);
         Pending = new PendingTable(options.MaxPendingRequests);
         Random = options.RandomSeed is { } seed ? new Random(seed) : new Random();
         Backoff = new Backoff(options.ShortestBackoff, options.LongestBackoff, Random.NextDouble);
@@ -58,6 +58,7 @@ internal sealed class ClientCore : IAsyncDisposable
     public ClientOptions Options { get; }
     public ClientRuntime Runtime => Options.Runtime;
     public PendingTable Pending { get; }
+    public CallerFailures Failures { get; } = new();
     public ResponseRules Responses { get; }
     public SpaceRouting Spaces { get; }
     public FallbackNodes Fallbacks { get; }
@@ -165,6 +166,7 @@ internal sealed class ClientCore : IAsyncDisposable
             if (Refusal(request, isInternal) is { } refusal)
             {
                 request.Registration.Unregister();
+                Failures.Count(request, refusal);
                 throw refusal;
             }
 

@@ -3,6 +3,7 @@ using ActorPhysics.Entities;
 using ActorPhysics.Entities.Http;
 using ActorPhysics.Entities.Http.Idempotency;
 using ActorPhysics.Entities.Http.Overload;
+using ActorPhysics.Entities.Overload;
 using ActorPhysics.Http;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -82,7 +83,10 @@ public static class EntityHttpExtensions
         if (options.WaitBudget != Timeout.InfiniteTimeSpan)
         {
             // The application's clock may be one that a test stops or skips.
-            app.Use(next => new AdmissionMiddleware(next, options.WaitBudget, TimeProvider.System).InvokeAsync);
+            app.Use(next => new AdmissionMiddleware(next, options.WaitBudget, TimeProvider.System)
+            {
+                OnRefused = () => AdmissionRefusals.CountIn(app.ApplicationServices.GetService<EntityClient>()),
+            }.InvokeAsync);
         }
 
         return app.Use(RequestScope.InvokeAsync).Use(Problems.ExplainFailuresAsync);

@@ -43,6 +43,7 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
     private readonly SplitMix64 _versions;
     private readonly ConsumerReports _consumers;
     private readonly AbsentConsumers _absent;
+    private readonly RecentEnds _failedRequests;
 
     /// <param name="client">Delivers timers, messages and answers.</param>
     /// <param name="runHandlers">Runs user code later, off the loop. It may block.</param>
@@ -66,6 +67,12 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         _consumers = new ConsumerReports(caller);
         _absent = new AbsentConsumers(node, this, _consumers);
         caller.Meter = node.Options.Metrics.Enabled ? new(node.Metrics.Meter, NodeMetrics.Seconds, Types, new RecentCalls(caller.Clock)) : null;
+        _failedRequests = new RecentEnds(() => node.Clock.WallTime);
+        if (node.Options.Metrics.Enabled)
+        {
+            caller.Client.GetCore().Failures.Listener = reason => _failedRequests.Add("", EndKind.Failed, reason);
+        }
+
         Deliverer = new EntityDeliverer(caller, Types);
         Attempts = new AttemptRunner(node, client);
         Drain = new CallDrain(node, this);
@@ -164,6 +171,8 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         NodeActivity activity = Caller.Meter?.Recent.Read() ?? new NodeActivity();
         activity.Consumers.Add(_consumers.Read());
         activity.SetAside.Add(CrashReports.RowsOf(Crashes.Evidence));
+        activity.Deliveries.Add(_node.Failures.Deliveries?.Recent.Read() ?? []);
+        activity.FailedRequests.Add(_failedRequests.Read());
         activity.Incarnation = _node.Local.Run.Value;
         activity.OpenAttempts = (uint)Drain.OpenAttempts;
         activity.IsStopping = Drain.HasBegun;

@@ -102,7 +102,9 @@ public sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         var supervisor = new Supervisor(this);
         _deliverers = [registered, configured];
         Policies = NodePolicies.Of(this, registered);
-        Failures = new FailureLog(Loop, Logger) { Listener = ports.OnFailure };
+        DeliveryMeter? deliveries =
+            options.Metrics.Enabled ? new(Metrics.Meter, new RecentEnds(() => Clock.WallTime), Destinations) : null;
+        Failures = new FailureLog(Loop, Logger) { Listener = ports.OnFailure, Deliveries = deliveries };
         IEffectCarrier carrier = ports.Effects?.Carrier
             ?? new EffectCarrier(Loop, registered, configured, options.Effects.Timeout, ports.Time)
             {
@@ -110,7 +112,7 @@ public sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
                 ProxyRetries = to => Policies.Of(to).ProxyRetries,
                 Watch = ports.WatchAttempt,
             };
-        carrier = new ReportingCarrier(carrier, Failures, Policies);
+        carrier = new ReportingCarrier(carrier, Failures, deliveries, Policies);
         Writes = new WriteTelemetry(options.OwnNode.Name, Metrics.CommitDuration, carrier, Loop, Clock);
         Outboxes = new OutboxDesk(Loop, supervisor, Policies, new OutboxHost(Id, Requests, Writes) { Failures = Failures }, Random);
         Backups = new BackupHandler(this);

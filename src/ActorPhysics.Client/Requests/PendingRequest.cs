@@ -249,6 +249,7 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
 
         if (_failure is { } failure)
         {
+            _pool.Failures.Count(this, failure);
             _completion.SetException(failure);
         }
         else
@@ -326,12 +327,14 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
 }
 
 /// <summary>Keeps a bounded number of request objects for reuse.</summary>
-internal sealed class PendingRequestPool(bool inlineContinuations)
+internal sealed class PendingRequestPool(bool inlineContinuations, CallerFailures failures)
 {
     private const int Kept = 1024;
 
     private readonly Lock _gate = new();
     private readonly Stack<PendingRequest> _free = new(64);
+
+    public CallerFailures Failures => failures;
 
     public PendingRequest Rent()
     {

@@ -20,6 +20,9 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
     private readonly ConcurrentDictionary<object, RouteGates> _routes = [];
     private readonly Func<string, Visit, AdmissionGate> _newGate = AdmissionGate.FactoryFor(budget, clock);
 
+    /// <summary>Called for each request that is answered with 503.</summary>
+    public Action? OnRefused { get; init; }
+
     /// <summary>A breakpoint would look like overload.</summary>
     public Task InvokeAsync(HttpContext http) => Debugging.IsOn ? next(http) : AdmitAsync(http);
 
@@ -98,7 +101,7 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
         || HttpMethods.IsConnect(http.Request.Method)
         || http.Response.ContentType?.StartsWith("text/event-stream", StringComparison.OrdinalIgnoreCase) == true;
 
-    private static async Task RefuseAsync(HttpContext http)
+    private async Task RefuseAsync(HttpContext http)
     {
         if (http.RequestAborted.IsCancellationRequested)
         {
@@ -106,6 +109,7 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
             return;
         }
 
+        OnRefused?.Invoke();
         http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         http.Response.Headers.RetryAfter = "1";
         http.Response.ContentType = "application/problem+json";

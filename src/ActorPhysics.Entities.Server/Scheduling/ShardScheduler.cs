@@ -393,7 +393,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
     private void ReportLost(Attempt attempt, AttemptResult result)
     {
         string detail = $"{EffectIds.Decode(attempt.Item.Id)}: {result.LostBecause}";
-        _node.Failures.Report($"Delivery to '{attempt.Item.Queue}'", "lost attempt", detail, fault: null);
+        _node.Failures.ReportDelivery(attempt.Item.Queue, "lost attempt", detail, fault: null);
         Report(attempt, result);
     }
 
@@ -403,7 +403,7 @@ internal sealed class ShardScheduler : ILoopWork, ITimerTarget
         OwedItem item = attempt.Item;
         if (result.Fault is { } fault)
         {
-            _node.Failures.Report($"Delivery to '{item.Queue}'", fault.GetType().Name, result.Settlement.Reason, fault);
+            _node.Failures.ReportDelivery(item.Queue, fault.GetType().Name, result.Settlement.Reason, fault);
         }
 
         if (result.Settlement.Kind == SettlementKind.Dead && (item.IsAnswered || !Questions.IsQuestion(item)))

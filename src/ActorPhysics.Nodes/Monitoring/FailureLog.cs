@@ -1,6 +1,7 @@
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Nodes.Replicas.Ports;
+using ActorPhysics.Wire.Protos.Entities;
 using Microsoft.Extensions.Logging;
 
 namespace ActorPhysics.Nodes.Monitoring;
@@ -23,8 +24,17 @@ internal sealed partial class FailureLog(IEventLoop loop, ILogger logger) : IFai
     /// <summary>Hears every failure, also those that are only counted.</summary>
     public Action<ReportedFailure>? Listener { get; init; }
 
+    /// <summary>Null if the node has no metrics.</summary>
+    public DeliveryMeter? Deliveries { get; init; }
+
     public void Report(string subject, string kind, string detail, Exception? fault) =>
         Add(new Topic(subject, kind, IsGivenUp: false), detail, fault);
+
+    public void ReportDelivery(string queue, string kind, string detail, Exception? fault)
+    {
+        Deliveries?.Count(queue, EndKind.Failed, kind);
+        Report($"Delivery to '{queue}'", kind, detail, fault);
+    }
 
     /// <summary>
     /// The reason of a call may quote the other system, so it stays in the dead letter, which an erasure reaches.

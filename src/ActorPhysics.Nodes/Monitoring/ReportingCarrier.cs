@@ -2,11 +2,16 @@ using System.Text;
 using ActorPhysics.Actors.Ports;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Nodes.Monitoring;
 
-/// <summary>Reports every attempt that does not deliver its effect, and says which setting has cut one short. Used on the loop.</summary>
-internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failures, DestinationPolicies policies) : IEffectCarrier
+/// <summary>
+/// Counts every attempt, reports those that fail, and says which setting has cut one short. Used on the loop.
+/// </summary>
+/// <param name="meter">Null if the node has no metrics.</param>
+internal sealed class ReportingCarrier(
+    IEffectCarrier carrier, IFailureLog failures, DeliveryMeter? meter, DestinationPolicies policies) : IEffectCarrier
 {
     public void Carry(EffectDelivery delivery, Action<DeliveryResult> ended) => carrier.Carry(delivery, result =>
     {
@@ -15,11 +20,42 @@ internal sealed class ReportingCarrier(IEffectCarrier carrier, IFailureLog failu
             result = TimeLimits.Explain(delivery, result, policies.Of(delivery.Effect.Destination));
             string caller = delivery is { Request: not null, Effect.Owner: { } owner } ? $" from {Encoding.UTF8.GetString(owner.Bytes)}" : "";
             string detail = $"attempt {delivery.Attempt} at {delivery.Effect.Id}{caller}: {result.ReasonForLog}";
-            failures.Report($"Delivery to '{delivery.Effect.Destination}'", KindOf(result), detail, result.Fault);
+            failures.ReportDelivery(delivery.Effect.Destination, KindOf(result), detail, result.Fault);
+        }
+        else
+        {
+            CountUnreported(delivery, result);
         }
 
         ended(result);
     });
+
+    /// <summary>An attempt that its entity has cancelled says nothing about the destination.</summary>
+    private void CountUnreported(EffectDelivery delivery, DeliveryResult result)
+    {
+        string destination = delivery.Effect.Destination;
+        if (result.Outcome == DeliveryOutcome.Delivered)
+        {
+            meter?.Count(destination, EndKind.Done);
+        }
+        else if (IsAnswer(delivery, result))
+        {
+            meter?.Count(destination, EndKind.Refused);
+        }
+        else if (delivery.Call is { WasInterrupted: true })
+        {
+            return;
+        }
+        else if (delivery.Attempt < policies.Of(destination).MostAttempts)
+        {
+            meter?.Count(destination, EndKind.Postponed);
+        }
+        else
+        {
+            // No attempt follows this pause, so the call has failed.
+            meter?.Count(destination, EndKind.Failed, KindOf(result));
+        }
+    }
 
     /// <summary>A refusal that an entity waits for, such as a declined card, is the application's business and no failure.</summary>
     private static bool IsAnswer(EffectDelivery delivery, DeliveryResult result) =>

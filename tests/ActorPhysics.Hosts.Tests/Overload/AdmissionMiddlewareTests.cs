@@ -22,9 +22,13 @@ public sealed class AdmissionMiddlewareTests
     private readonly ConcurrentDictionary<HttpContext, (CallWatch Calls, TaskCompletionSource End)> _begun = [];
     private readonly AdmissionMiddleware _middleware;
     private Endpoint? _endpoint = new(requestDelegate: null, EndpointMetadataCollection.Empty, "route");
+    private int _refusals;
 
-    public AdmissionMiddlewareTests() =>
-        _middleware = new(http => _begun.GetOrAdd(http, (CallWatch.Current!, new TaskCompletionSource())).End.Task, Budget, _clock);
+    public AdmissionMiddlewareTests() => _middleware = new(
+        http => _begun.GetOrAdd(http, (CallWatch.Current!, new TaskCompletionSource())).End.Task, Budget, _clock)
+    {
+        OnRefused = () => Interlocked.Increment(ref _refusals),
+    };
 
     [Theory]
     [InlineData("path")]
@@ -48,6 +52,7 @@ public sealed class AdmissionMiddlewareTests
 
         HttpResponse refusal = early[^1].Http.Response;
         Assert.False(HasBegun(early[^1]));
+        Assert.NotEqual(0, Volatile.Read(ref _refusals));
         Assert.Equal("503 1 application/problem+json", $"{refusal.StatusCode} {refusal.Headers.RetryAfter} {refusal.ContentType}");
         Assert.False(JsonElement.Parse(((MemoryStream)refusal.Body).ToArray()).GetProperty("mayHaveTakenEffect").GetBoolean());
         Assert.True(HasBegun(other));

@@ -143,13 +143,16 @@ public sealed class TemplateOperationTests : IAsyncLifetime
             PrometheusFactAttribute.Program!, $"--config.file={Service.Folder}/prometheus.yaml", $"--storage.tsdb.path={Service.Folder}/tsdb", $"--web.listen-address=127.0.0.1:{_prometheusPort}");
     }
 
+    /// <summary>Ignores the alert of failed requests, which a killed node may or may not cause.</summary>
     private async Task UntilAlertsAreAsync(params string[] expected)
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         string answer = "";
         await Service.UntilAsync(
             async () => JsonNode.Parse(answer = await http.GetStringAsync($"http://127.0.0.1:{_prometheusPort}/api/v1/alerts"))!["data"]!["alerts"]!.AsArray()
-                .Select(alert => (string)alert!["labels"]!["alertname"]!).ToHashSet(StringComparer.Ordinal).SetEquals(expected.Select(name => $"ActorPhysics{name}")),
+                .Select(alert => (string)alert!["labels"]!["alertname"]!)
+                .Where(name => name != "ActorPhysicsRequestsFail")
+                .ToHashSet(StringComparer.Ordinal).SetEquals(expected.Select(name => $"ActorPhysics{name}")),
             () => $"expected [{string.Join(", ", expected)}]: {answer}");
     }
 

@@ -95,6 +95,34 @@ tests:
           - { labels: '{alertname="ActorPhysicsEntityConsumerBehind"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsWrongClock"}', value: 1 }
           - { labels: '{alertname="ActorPhysicsCertificateExpiring"}', value: 1 }
+  - name: One burst of failures at a caller, a handler and two destinations is reported, and passes
+    interval: 1m
+    input_series:
+      - { series: 'actorphysics_client_failures_total{job="actorphysics", reason="TimedOut"}', values: _x10 1x20 }
+      - { series: 'actorphysics_entity_call_duration_seconds_count{job="actorphysics", request="A", outcome="failed"}', values: _x10 1x20 }
+      - { series: 'actorphysics_entity_call_duration_seconds_count{job="actorphysics", request="B", outcome="failed"}', values: 3x9 4x20 }
+      - { series: 'actorphysics_entity_call_duration_seconds_count{job="actorphysics", request="C", outcome="refused"}', values: 0+9x30 }
+      - { series: 'actorphysics_delivery_attempts_total{job="actorphysics", destination="model", outcome="failed"}', values: 0x9 60x20 }
+      - { series: 'actorphysics_delivery_attempts_total{job="actorphysics", destination="mail", outcome="refused"}', values: 0x9 10x20 }
+      - { series: 'actorphysics_delivery_attempts_total{job="actorphysics", destination="mail", outcome="done"}', values: 0x30 }
+      - { series: 'actorphysics_delivery_attempts_total{job="actorphysics", destination="cards", outcome="done"}', values: 0+90x30 }
+      - { series: 'actorphysics_delivery_attempts_total{job="actorphysics", destination="cards", outcome="refused"}', values: 0+9x30 }
+      - { series: 'actorphysics_delivery_attempts_total{job="actorphysics", destination="cards", outcome="failed"}', values: 0+1x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname, request, destination) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="ActorPhysicsRequestsFail"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsHandlerFails", request="A"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsHandlerFails", request="B"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsDestinationFails", destination="model"}', value: 1 }
+          - { labels: '{alertname="ActorPhysicsDestinationRefusesAll", destination="mail"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
   - name: An effect is given up
     interval: 1m
     input_series:

@@ -157,8 +157,8 @@ internal sealed class OutboxActor : Actor<OutboxMail>, ITimerTarget
         if (message is CarriedMail { Result: var result, Owed.Effect: { Destination: OwedQueues.Messages } effect }
             && result.Outcome != DeliveryOutcome.Delivered)
         {
-            _host.Failures?.Report(
-                $"Delivery to '{OwedQueues.Of(effect)}'", result.Outcome.ToString(), $"{effect.Id}: {result.Reason}", result.Fault);
+            _host.Failures?.ReportDelivery(
+                OwedQueues.Of(effect), result.Outcome.ToString(), $"{effect.Id}: {result.Reason}", result.Fault);
         }
 
         foreach (EffectId id in message is ToldMail told ? told.GivenUp : [])

@@ -9,6 +9,9 @@ internal interface IFailureLog
     /// <param name="detail">The item and its cause.</param>
     void Report(string subject, string kind, string detail, Exception? fault);
 
+    /// <summary>An attempt at an item of the queue failed. The metrics and the dashboard count it too.</summary>
+    void ReportDelivery(string queue, string kind, string detail, Exception? fault);
+
     /// <summary>An item became a dead letter.</summary>
     void ReportGivenUp(string queue, string item, string reason);
 }

@@ -47,6 +47,38 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.job }} keeps refusing requests as {{ $labels.reason }}." }
+      # The first failure of a kind creates its series, so increase() misses it. The second half of these two rules does not.
+      - alert: ActorPhysicsRequestsFail
+        expr: >-
+          count by (job, reason) (
+            increase(actorphysics_client_failures_total[5m]) > 0
+            or (actorphysics_client_failures_total unless actorphysics_client_failures_total offset 5m))
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "Callers of {{ $labels.job }} got no answer ({{ $labels.reason }}). Run actorphysics diagnose." }
+      - alert: ActorPhysicsHandlerFails
+        expr: >-
+          count by (job, type, request) (
+            increase(actorphysics_entity_call_duration_seconds_count{outcome="failed"}[5m]) > 0
+            or (actorphysics_entity_call_duration_seconds_count{outcome="failed"}
+              unless actorphysics_entity_call_duration_seconds_count offset 5m))
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.request }} of {{ $labels.type }} has failed. The nodes' logs have the exception." }
+      - alert: ActorPhysicsDestinationFails
+        expr: >-
+          sum by (job, destination) (increase(actorphysics_delivery_attempts_total{outcome="failed"}[5m]))
+          / sum by (job, destination) (increase(actorphysics_delivery_attempts_total[5m])) > 0.05
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $value | humanizePercentage }} of the attempts at {{ $labels.destination }} fail. The nodes' logs name the cause." }
+      - alert: ActorPhysicsDestinationRefusesAll
+        expr: >-
+          sum by (job, destination) (increase(actorphysics_delivery_attempts_total{outcome="refused"}[5m])) >= 5
+          unless sum by (job, destination) (increase(actorphysics_delivery_attempts_total{outcome="done"}[5m])) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.destination }} refuses every call. Check its key and its address." }
       - alert: ActorPhysicsClientAtLimit
         expr: sum by (job, instance, reason) (rate(actorphysics_client_refused_total[5m])) > 1
         for: 10m
