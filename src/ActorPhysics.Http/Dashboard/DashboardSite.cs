@@ -96,6 +96,8 @@ internal sealed class DashboardSite
         {
             Entities = poll.Entities is [] || viewer.FiguresRefusal is null ? poll.Entities : null,
             Rewinds = poll.Rewinds,
+            RecentFailures =
+                viewer.FiguresRefusal is null ? await _application.CountFailuresAsync(poll).ConfigureAwait(false) : 0,
             Consumers = [.. poll.Consumers.Where(lag => viewer.Roles?.Require(AccessRole.Read, lag.Space) is null)],
         };
         await context.Response.WriteAsJsonAsync(view, Views.Default.ClusterPanel, contentType: null, context.RequestAborted).ConfigureAwait(false);

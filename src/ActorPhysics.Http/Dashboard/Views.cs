@@ -24,6 +24,9 @@ internal sealed record ClusterPanel(NodeRow[] Nodes, GroupRow[] Groups, CausalRo
 
     /// <summary>Null unless a leader reports a rewind that is not released, or a frozen entity.</summary>
     public RewindsRow? Rewinds { get; init; }
+
+    /// <summary>Those of the application in the last five minutes; 0 if the viewer may not see its figures.</summary>
+    public long RecentFailures { get; init; }
 }
 
 /// <param name="Open">How many restores and put-backs are not released.</param>

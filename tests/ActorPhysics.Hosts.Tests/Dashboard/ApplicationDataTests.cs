@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Overload;
 using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -28,6 +29,8 @@ public sealed class ApplicationDataTests : IDisposable
         await Task.WhenAll(Enumerable.Range(0, 25).Select(_ => entities.Get<Parcel>("p17").AskAsync(new Label("fragile"))));
         await Assert.ThrowsAsync<RefusedException>(() => entities.Get<Parcel>("p10").AskAsync(new Weigh(0)));
         await Assert.ThrowsAsync<EntityException>(() => entities.Get<Parcel>("p10").AskAsync(new Weigh(-1)));
+        AdmissionRefusals.CountIn(cluster.EntitiesOf(1));
+        AdmissionRefusals.CountIn(cluster.EntitiesOf(2));
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -45,6 +48,8 @@ public sealed class ApplicationDataTests : IDisposable
             JsonNode figures = view["total"]!["figures"]!;
             Assert.Equal((30, 1, 1), ((int)figures["done"]!, (int)figures["refused"]!, (int)figures["failed"]!));
             Assert.Equal(30, view["steps"]!.AsArray().Sum(step => (int)step!["done"]!));
+            JsonNode? refused = view["failedRequests"]!.AsArray().Single(row => $"{row!["cause"]}" == "NotAdmitted");
+            Assert.Equal(2, (int)refused!["count"]!);
 
             JsonNode first = await ReadAsync($"{site}/search.json?type=parcel&prefix=p");
             JsonNode second = await ReadAsync($"{site}/search.json?type=parcel&prefix=p&after={first["next"]}");

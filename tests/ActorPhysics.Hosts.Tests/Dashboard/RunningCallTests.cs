@@ -43,6 +43,10 @@ public sealed class RunningCallTests
                 && $"{call["destination"]} {call["node"]} {call["attempt"]}" == $"{id} n1 2");
         }
 
+        await HostCluster.UntilAsync(async () => (await ReadAsync("application.json"))?["deliveries"]!.AsArray()
+            .Select(row => $"{row!["destination"]} {row["failures"]![0]!["count"]}")
+            .ToArray() is ["logged 1", "plain 1"]);
+
         release.SetResult();
         await HostCluster.UntilAsync(async () => !(await cluster.SucceedsAsync("outbox")).Contains("running", StringComparison.Ordinal));
 
@@ -57,11 +61,13 @@ public sealed class RunningCallTests
             return release.Task.WaitAsync(call.Cancellation);
         }
 
-        async Task<JsonArray?> ReadRunningAsync(string view)
+        async Task<JsonArray?> ReadRunningAsync(string view) => (await ReadAsync(view))?["running"]!["rows"]!.AsArray();
+
+        async Task<JsonNode?> ReadAsync(string view)
         {
             using HttpResponseMessage response = await http.GetAsync($"/dashboard/{view}", CancellationToken.None);
             string body = await response.Content.ReadAsStringAsync(CancellationToken.None);
-            return response.IsSuccessStatusCode ? JsonNode.Parse(body)!["running"]!["rows"]!.AsArray() : null;
+            return response.IsSuccessStatusCode ? JsonNode.Parse(body) : null;
         }
     }
 

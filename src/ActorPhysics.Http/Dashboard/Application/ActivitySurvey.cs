@@ -15,6 +15,10 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
 
     public string[] Gaps => gaps;
 
+    /// <summary>The failed calls, attempts at destinations and requests together.</summary>
+    public long Failures => Requests.SelectMany(request => request.Steps).Sum(step => step.Failed)
+        + CausesOf(reports.SelectMany(report => report.Deliveries.Concat(report.FailedRequests))).Sum(row => row.Count);
+
     private IEnumerable<RequestActivity> Requests => reports.SelectMany(report => report.Requests);
 
     public static async Task<ActivitySurvey> ReadAsync(ClusterSource source, ClusterPoll poll)
@@ -57,6 +61,33 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
         .. reports.SelectMany(report => report.SetAside)
             .Select(work => new SetAsideRow(StoredText.NameOf(work.Entity.Span), work.Description))
             .Distinct(),
+    ];
+
+    public DeliveryRow[] ListDeliveries() =>
+    [
+        .. reports.SelectMany(report => report.Deliveries)
+            .GroupBy(ends => ends.Destination, StringComparer.Ordinal)
+            .OrderBy(same => same.Key, StringComparer.Ordinal)
+            .Select(same => new DeliveryRow(
+                same.Key,
+                CountOf(same, EndKind.Done),
+                CountOf(same, EndKind.Refused),
+                CountOf(same, EndKind.Postponed),
+                CausesOf(same))),
+    ];
+
+    public CauseRow[] ListFailedRequests() => CausesOf(reports.SelectMany(report => report.FailedRequests));
+
+    private static long CountOf(IEnumerable<EndCount> ends, EndKind kind) =>
+        ends.Where(each => each.Kind == kind).Sum(each => each.Count);
+
+    private static CauseRow[] CausesOf(IEnumerable<EndCount> ends) =>
+    [
+        .. ends.Where(each => each.Kind == EndKind.Failed)
+            .GroupBy(each => each.Cause, StringComparer.Ordinal)
+            .Select(same => new CauseRow(same.Key, same.Sum(each => each.Count), same.Min(each => each.IdleMs) / 1000))
+            .OrderByDescending(row => row.Count)
+            .ThenBy(row => row.Cause, StringComparer.Ordinal),
     ];
 
     private static ConsumerRow RowOf(ConsumerActivity report, bool showsData)

@@ -26,6 +26,10 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
     public Task ServeEntityAsync(HttpContext context, Viewer viewer) =>
         ServeAsync(context, viewer.EntitiesRefusal, ApplicationViews.Default.EntityView, query => ReadEntityAsync(query, viewer));
 
+    /// <inheritdoc cref="ActivitySurvey.Failures"/>
+    public async Task<long> CountFailuresAsync(ClusterPoll poll) =>
+        poll.HasEntities ? (await SurveysOf(poll).Activity.Value.ConfigureAwait(false)).Failures : 0;
+
     private static async Task ServeAsync<TView>(
         HttpContext context, string? refusal, JsonTypeInfo<TView> shape, Func<IQueryCollection, Task<TView>> read)
     {
@@ -65,6 +69,9 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
 
     private static Listing<TRow> Withheld<TRow>(string refusal) => new([], $"Not shown: {refusal}.");
 
+    private Surveys SurveysOf(ClusterPoll poll) =>
+        _surveys.GetOrAdd(poll, static (each, source) => new Surveys(source, each), source);
+
     private async Task<ApplicationView> ReadOverviewAsync(IQueryCollection query, Viewer viewer)
     {
         ClusterPoll poll = await poller.LatestAsync().ConfigureAwait(false);
@@ -73,7 +80,7 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             throw new ViewRefusedException(StatusCodes.Status404NotFound, "no node that answers hosts entities");
         }
 
-        Surveys surveys = _surveys.GetOrAdd(poll, static (each, source) => new Surveys(source, each), source);
+        Surveys surveys = SurveysOf(poll);
         Task<OwedSurvey>? reading = viewer.OutboxRefusal is null ? surveys.Owed.Value : null;
         ActivitySurvey activity = await surveys.Activity.Value.ConfigureAwait(false);
         OwedSurvey? owed = reading is null ? null : await reading.ConfigureAwait(false);
@@ -91,7 +98,9 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             itemsRefusal is null ? owed!.ListRunning() : Withheld<RunningRow>(itemsRefusal),
             itemsRefusal is null ? owed!.ListDead() : Withheld<DeadLetterRow>(itemsRefusal),
             activity.ListConsumers(showsData: viewer.EntitiesRefusal is null),
-            viewer.EntitiesRefusal is null ? activity.ListSetAside() : []);
+            viewer.EntitiesRefusal is null ? activity.ListSetAside() : [],
+            activity.ListDeliveries(),
+            activity.ListFailedRequests());
     }
 
     private async Task<SearchView> SearchAsync(IQueryCollection query, Viewer viewer)

@@ -27,7 +27,16 @@ internal sealed record ApplicationView(
     Listing<RunningRow> Running,
     Listing<DeadLetterRow> DeadLetters,
     ConsumerRow[] Consumers,
-    SetAsideRow[] SetAside);
+    SetAsideRow[] SetAside,
+    DeliveryRow[] Deliveries,
+    CauseRow[] FailedRequests);
+
+/// <summary>How the attempts at one destination have ended.</summary>
+/// <param name="Failures">The most frequent cause comes first.</param>
+internal sealed record DeliveryRow(string Destination, long Done, long Refused, long Postponed, CauseRow[] Failures);
+
+/// <param name="IdleSeconds">Since the last failure of this cause.</param>
+internal sealed record CauseRow(string Cause, long Count, ulong IdleSeconds);
 
 internal sealed record SetAsideRow(EntityName Entity, string Description);
 

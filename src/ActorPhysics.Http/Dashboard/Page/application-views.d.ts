@@ -15,7 +15,11 @@ interface ApplicationView {
   deadLetters: Listing<DeadLetterRow>;
   consumers: ConsumerRow[];
   setAside: SetAsideRow[];
+  deliveries: DeliveryRow[];
+  failedRequests: CauseRow[];
 }
+interface DeliveryRow { destination: string; done: number; refused: number; postponed: number; failures: CauseRow[] }
+interface CauseRow { cause: string; count: number; idleSeconds: number }
 interface CallFigures {
   done: number;
   refused: number;

@@ -1,19 +1,16 @@
 // The first page of a cluster with entities: their calls, and what they owe.
 import { barChart, lineChart, sparkline } from "./chart.js";
 import { html, render } from "./dom.js";
-import { className, deadLetterTable, entityLink, entityWithType, listing, queueName, runningTable } from "./entity-widgets.js";
+import {
+  callsOf, className, deadLetterTable, entityLink, entityWithType, listing, queueName, runningTable,
+} from "./entity-widgets.js";
+import { failuresIn, showFailures } from "./failures.js";
 import { duration, plain } from "./text.js";
 import {
-  badge, count, detailed, latency, linkToView, note, number, queueState, route, size, table, tile,
+  badge, count, detailed, latency, linkToView, note, number, queueState, route, size, sum, table, tile,
 } from "./widgets.js";
 
 const NOTABLE_DELAY_SECONDS = 60;
-
-/** @template Row @param {Row[]} rows @param {(row: Row) => number} figure */
-const sum = (rows, figure) => rows.reduce((total, row) => total + figure(row), 0);
-
-/** @param {CallFigures} figures */
-const callsOf = figures => figures.done + figures.refused + figures.failed;
 
 /** A zero recedes, so that the eye finds the others. @param {number} value @param {"warning" | "bad"} level */
 const trouble = (value, level) => html(value ? "strong" : "span", { class: value ? level : "note" }, number(value));
@@ -33,10 +30,12 @@ export function showApplication(cluster, application) {
     ...application.setAside.map(setAsideFinding),
     ...application.gaps.map(gap => html("p", { class: "finding" }, `Calls are missing: ${gap}.`)));
   showTotals(cluster, application);
+  showFailures(application);
   showCharts(application);
   render("requests", application.requests.length ? requestTable(application.requests) : note("No entity was called in the last five minutes."));
   render("busiest", ...listing(application.busiest, "No entity stands out.", busiestTable));
   render("destinations", ...listing(application.destinations, "Nothing is owed.", rows => destinationTable(rows, application.running.rows)));
+  render("deliveries", application.deliveries.length ? deliveryTable(application.deliveries) : note("None has ended."));
   render("running", ...listing(application.running, "None is running.", runningTable));
   render("event-consumers", application.consumers.length ? consumerTable(application.consumers) : note("No process reports one."));
   render("dead-letters", ...listing(application.deadLetters, "There are none.", deadLetterTable));
@@ -55,17 +54,31 @@ function showTitle(cluster, application) {
 }
 
 /** The top row shares its width among any number of tiles. @param {ClusterView} cluster @param {ApplicationView} application */
-function showTotals(cluster, { total: { rate, figures }, destinations }) {
+function showTotals(cluster, application) {
+  const { total: { rate, figures }, destinations } = application;
   const type = route().get("type");
   const stored = cluster.entities?.filter(row => !type || row.type === type);
   const queues = destinations.rows.length || destinations.note === null ? destinations.rows : null;
   render("application-totals",
     tile("Calls", number(rate), "per second, in the last minute"),
     tile("Median latency", latency(figures.medianMs), `99% within ${latency(figures.p99Ms)}`),
-    tile("Failed", number(figures.failed), `of ${count(callsOf(figures), "call")}, ${number(figures.refused)} refused`),
+    failedTile(application),
     tile("Entities", number(stored ? sum(stored, row => row.entities) : null), stored ? count(sum(stored, row => row.timers), "timer") : ""),
     tile("Owed work", number(queues && sum(queues, row => row.pending)), queues ? count(sum(queues, row => row.dead), "dead letter") : ""),
     restorePointTile(cluster.archive));
+}
+
+/** Attempts and requests belong to no type, so a chosen one leaves them out. @param {ApplicationView} application */
+function failedTile({ total: { figures }, deliveries, failedRequests }) {
+  if (route().has("type")) {
+    const others = `of ${count(callsOf(figures), "call")}, ${number(figures.refused)} refused`;
+    return tile("Failed", number(figures.failed), others);
+  }
+
+  const attempts = sum(deliveries, row => failuresIn(row.failures));
+  const requests = failuresIn(failedRequests);
+  const parts = [count(figures.failed, "call"), count(attempts, "attempt"), count(requests, "request")];
+  return tile("Failed", number(figures.failed + attempts + requests), parts.join(", "));
 }
 
 /** It shows the time itself, because the viewer's clock may be wrong. @param {ArchiveRow | null} archive */
@@ -131,6 +144,15 @@ const destinationTable = (rows, running) => table(["Destination", "State"], ["Pe
   number(queue.pending),
   queue.ageSeconds === null ? "–" : (running.some(call => call.destination === queue.name) ? duration : delay)(queue.ageSeconds),
   trouble(queue.dead, "bad"),
+]));
+
+/** @param {DeliveryRow[]} rows */
+const deliveryTable = rows => table(["Destination"], ["Done", "Refused", "Postponed", "Failed"], rows.map(row => [
+  plain(queueName(row.destination)),
+  number(row.done),
+  trouble(row.refused, "warning"),
+  trouble(row.postponed, "warning"),
+  trouble(failuresIn(row.failures), "bad"),
 ]));
 
 /** @param {ConsumerRow} consumer */

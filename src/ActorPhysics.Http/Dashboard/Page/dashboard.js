@@ -139,7 +139,7 @@ async function poll() {
     const [latest] = await Promise.all([loading, isSettled ? null : loadDetails()]);
     updated = ` This is the state at ${new Date().toLocaleTimeString()}.`;
     render("alert");
-    render("summary", html("a", { href: linkToView("overview") }, summary(latest)));
+    render("summary", ...summary(latest));
     show();
   } catch (failure) {
     render("alert", `The page cannot be refreshed (${reasonOf(failure)}) and keeps trying.${updated}`);

@@ -9,6 +9,9 @@ const QUEUE_NAMES = new Map([["$timers", "Timers"], ["$entity", "Messages betwee
 /** @param {string} queue */
 export const queueName = queue => QUEUE_NAMES.get(queue) ?? queue;
 
+/** @param {CallFigures} figures */
+export const callsOf = figures => figures.done + figures.refused + figures.failed;
+
 /** A class's name without its namespace. The tooltip has all of it. @param {string} name */
 export const className = name => html("span", { title: name }, plain(name.split(/[.+]/).at(-1) ?? name));
 

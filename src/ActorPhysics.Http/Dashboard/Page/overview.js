@@ -1,6 +1,8 @@
+/** @import { Child } from "./dom.js" */
 import { html, render } from "./dom.js";
 import {
-  badge, count, detailed, diagnosis, latency, linkTo, note, number, pager, route, size, stateBadge, table, tile,
+  badge, count, detailed, diagnosis, latency, linkTo, linkToView, note, number, pager, route, size, stateBadge, table,
+  tile,
 } from "./widgets.js";
 
 const PAGE_SIZE = 25;
@@ -27,14 +29,25 @@ const isDegraded = space => space.running < space.members || space.unreachable.l
 /** An idle group keeps the latency of its last writes, which says nothing about now. @param {GroupRow[]} groups */
 const worstLatency = groups => latency(max(groups.filter(group => group.writes), "latencyMs"));
 
-/** @param {ClusterView} cluster */
-export function summary({ nodes, groups, causalSpaces, findings, rewinds }) {
+/** Null if only the application fails, which is not to be called healthy. @param {ClusterView} cluster */
+function healthBadge({ nodes, groups, causalSpaces, findings, rewinds, recentFailures }) {
   const worst = worstState(groups);
   if (nodes.every(node => node.trouble !== null)) return badge("bad", "no node answers");
   if (SEVERITY[worst] > SEVERITY.degraded) return badge("bad", "unhealthy");
   if (worst !== "ok" || causalSpaces.some(isDegraded) || nodes.some(node => node.trouble !== null)) return badge("warning", "degraded");
   if (rewinds) return badge("warning", "degraded");
-  return findings.length ? badge("warning", count(findings.length, "finding")) : badge("good", "healthy");
+  if (findings.length) return badge("warning", count(findings.length, "finding"));
+  return recentFailures ? null : badge("good", "healthy");
+}
+
+/** Each part leads to the view that explains it. @param {ClusterView} cluster @returns {Child[]} */
+export function summary(cluster) {
+  const health = healthBadge(cluster);
+  const failures = badge("bad", `${count(cluster.recentFailures, "failure")} in 5 min`);
+  return [
+    health && html("a", { href: linkToView("overview") }, health),
+    cluster.recentFailures ? html("a", { href: linkToView("application") }, failures) : null,
+  ];
 }
 
 /** @param {ClusterView} cluster */

@@ -10,6 +10,7 @@ interface ClusterView {
   consumers: ConsumerLag[];
   archive: ArchiveRow | null;
   rewinds: RewindsRow | null;
+  recentFailures: number;
 }
 interface RewindsRow { open: number; frozen: number }
 interface ArchiveRow { restorePoint: string | null; isFailing: boolean }

@@ -35,6 +35,9 @@ export function size(bytes) {
   return `${number(bytes / 1024 ** power)} ${units[power]}`;
 }
 
+/** @template Row @param {Row[]} rows @param {(row: Row) => number} figure */
+export const sum = (rows, figure) => rows.reduce((total, row) => total + figure(row), 0);
+
 /** @param {number} value @param {string} noun */
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
 
