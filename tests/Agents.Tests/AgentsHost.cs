@@ -16,12 +16,12 @@ internal sealed class AgentsHost : IAsyncDisposable
     private readonly FakeTimeProvider _clock = new();
     private readonly WebApplication _app;
 
-    private AgentsHost(MockProvider provider)
+    private AgentsHost(MockProvider provider, string environment)
     {
         Provider = provider;
         WebApplicationBuilder builder = WebApplication.CreateBuilder(
         [
-            "--urls=http://127.0.0.1:0", "--hostBuilder:reloadConfigOnChange=false",
+            "--urls=http://127.0.0.1:0", "--hostBuilder:reloadConfigOnChange=false", $"--environment={environment}",
             $"--Agents:Endpoint={provider.Endpoint}", $"--Agents:Tools={provider.Tools}", $"--Agents:Files={_files.FullName}",
         ]);
         builder.Logging.ClearProviders();
@@ -36,9 +36,9 @@ internal sealed class AgentsHost : IAsyncDisposable
 
     public string Url => $"{_app.Urls.Single()}/";
 
-    public static async Task<AgentsHost> StartAsync()
+    public static async Task<AgentsHost> StartAsync(string environment = "Production")
     {
-        var host = new AgentsHost(await MockProvider.StartAsync());
+        var host = new AgentsHost(await MockProvider.StartAsync(), environment);
         await host._app.StartAsync(CancellationToken.None);
         host._http.BaseAddress = new Uri($"{host.Url}tenants/demo/");
         return host;

@@ -10,7 +10,8 @@ public static class Routes
 {
     public static WebApplication MapAgents(this WebApplication app)
     {
-        app.UseActorPhysics().MapActorPhysicsDashboard().AllowAnonymous();   // the sample has no sign-in
+        // The sample has no sign-in.
+        app.UseActorPhysics().MapActorPhysicsDashboard().AllowAnonymous().ShowEntitiesTo(LocalViewers.Policy);
         app.MapGet("/", () => Resource("index.html", "text/html"));
         app.MapGet("/chat.js", () => Resource("chat.js", "text/javascript"));
 

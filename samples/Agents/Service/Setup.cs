@@ -1,5 +1,6 @@
 using System.ClientModel;
 using System.ClientModel.Primitives;
+using Microsoft.Extensions.Hosting;
 using OpenAI;
 
 [assembly: StoredWithOptions(typeof(AIJsonUtilities), nameof(AIJsonUtilities.DefaultOptions), typeof(ChatMessage), typeof(AIContent))]
@@ -19,6 +20,7 @@ public static class Setup
         Settings settings = builder.Configuration.GetRequiredSection("Agents").Get<Settings>()!;
         builder.Services.AddSingleton(Connect(settings)).AddSingleton(new FileStore(settings.Files)).AddSingleton<Model>().AddSingleton<Tools>();
         builder.Services.AddHttpClient(Tools.Destination, client => client.BaseAddress = settings.Tools);
+        builder.Services.AddLocalViewers(builder.Environment.IsDevelopment());
         builder.Services.UseTenantValue("tenant").AddDestinationPolicy(
             Model.Destination,
             new DestinationPolicy

@@ -131,6 +131,7 @@ internal sealed class Cluster : IDisposable
             .. StorageOptionsOf(node),
             .. _peerAddresses.Select((address, i) => $"--Physics:Nodes:{i}={address}"),
             $"--Billing:Provider={ProviderUrl}",
+            "--Billing:IsDemo=true",
             "--Billing:Day=00:00:00.4",
             "--Billing:PollInterval=00:00:01",
         ]);

@@ -9,6 +9,7 @@ internal static class Program
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
         Settings settings = builder.Configuration.GetSection("Billing").Get<Settings>() ?? new();
         builder.Services.AddSingleton(settings).AddOpenApi();
+        builder.Services.AddLocalViewers(settings.IsDemo);
         builder.Services.AddHttpClient(Provider.Payments, client => client.BaseAddress = settings.Provider);
         builder.Services.ConfigureHttpJsonOptions(json => json.SerializerOptions.Converters.Add(new JsonStringEnumConverter()));
         builder.AddActorPhysics("billing", physics => physics
@@ -26,7 +27,7 @@ internal static class Program
         app.MapRuns();
         app.MapSupport();
         app.MapLivePage();
-        app.MapActorPhysicsDashboard().AllowAnonymous();   // the sample has no sign-in
+        app.MapActorPhysicsDashboard().AllowAnonymous().ShowEntitiesTo(LocalViewers.Policy);   // no sign-in here
         app.MapOpenApi();
         return app.RunActorPhysicsAsync();
     }

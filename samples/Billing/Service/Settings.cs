@@ -5,6 +5,9 @@ public sealed class Settings
 {
     public Uri? Provider { get; init; }
 
+    /// <summary>Whether the dashboard shows entities to a browser on this machine.</summary>
+    public bool IsDemo { get; init; }
+
     /// <summary>The unit of the waits between charges. The demo shortens it.</summary>
     public TimeSpan Day { get; init; } = TimeSpan.FromDays(1);
 
