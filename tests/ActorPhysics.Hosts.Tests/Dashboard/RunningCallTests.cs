@@ -4,12 +4,14 @@ using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Playwright;
 using Polly.Timeout;
+using static Microsoft.Playwright.Assertions;
 
 namespace ActorPhysics.Hosts.Tests.Dashboard;
 
 [Trait(TestLevel.Name, TestLevel.Gate)]
-public sealed class RunningCallTests
+public sealed class RunningCallTests(Browser browser) : IClassFixture<Browser>
 {
     [Theory]
     [BothHosts]
@@ -61,7 +63,8 @@ public sealed class RunningCallTests
             return release.Task.WaitAsync(call.Cancellation);
         }
 
-        async Task<JsonArray?> ReadRunningAsync(string view) => (await ReadAsync(view))?["running"]!["rows"]!.AsArray();
+        async Task<JsonArray?> ReadRunningAsync(string view) =>
+            (await ReadAsync(view))?["running"]!["rows"]!.AsArray();
 
         async Task<JsonNode?> ReadAsync(string view)
         {
@@ -71,11 +74,39 @@ public sealed class RunningCallTests
         }
     }
 
-    private static async Task<WebApplication> StartDashboardAsync(HostCluster cluster)
+    [BrowserFact]
+    public async Task The_call_of_a_killed_node_is_marked_before_its_shard_gives_it_up()
+    {
+        const string Settings = "effects { timeout = 30 m, max-silence = 10 m }";
+        var runner = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, settings: Settings)
+        {
+            Machines = (_, machines) => machines.AddEntity<Film>("film"),
+            Effects = (node, effects) => effects.AddService<Render>("farm", (_, call) =>
+            {
+                runner.TrySetResult(node);
+                return new TaskCompletionSource().Task.WaitAsync(call.Cancellation);
+            }),
+        }.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await cluster.EntitiesOf(1).Get<Film>("farm").AskAsync(new Render(), cancellation: CancellationToken.None);
+        int victim = await runner.Task.WaitAsync(Eventually.Patience, CancellationToken.None);
+        await using WebApplication site = await StartDashboardAsync(cluster, node: (victim % 3) + 1);
+        IPage page = await browser.OpenAsync($"{site.Urls.Single()}/dashboard/", width: 1280);
+        ILocator where = page.Locator("#running td[data-label=Node]");
+        await Expect(where).ToHaveTextAsync($"n{victim}");
+
+        await cluster.KillAsync(victim);
+
+        await Expect(where).ToContainTextAsync($"n{victim} does not answer");
+        Assert.Empty(browser.Problems);
+    }
+
+    private static async Task<WebApplication> StartDashboardAsync(HostCluster cluster, int node = 1)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.Services.AddSingleton(cluster.MonitoredOf(1));
+        builder.Services.AddSingleton(cluster.MonitoredOf(node));
         builder.Services.AddAuthorizationBuilder().AddPolicy("all", policy => policy.RequireAssertion(_ => true));
         WebApplication app = builder.Build();
         app.Urls.Add("http://127.0.0.1:0");

@@ -54,7 +54,15 @@ internal sealed record EntityName(string Type, string Id);
 /// <param name="Calls">A lower bound, for the last minute.</param>
 internal sealed record BusyRow(EntityName Entity, long Calls);
 
-internal sealed record RunningRow(EntityName Owner, string Destination, string Request, string Node, uint Attempt, ulong AgeSeconds);
+/// <param name="IsNodeSilent">The call's node does not answer, and its shard has yet to give the attempt up.</param>
+internal sealed record RunningRow(
+    EntityName Owner,
+    string Destination,
+    string Request,
+    string Node,
+    bool IsNodeSilent,
+    uint Attempt,
+    ulong AgeSeconds);
 
 internal sealed record DeadLetterRow(string Id, EntityName? Owner, string Queue, uint Attempts, ulong GivenUpAtMs, string Reason);
 

@@ -15,6 +15,9 @@ internal sealed class EntityShards(ClusterSource source, ClusterPoll poll, Shard
 {
     public ShardMap Map => map;
 
+    public NodeId[] AnsweringNodes =>
+        [.. poll.Nodes.Where(node => node.Status is not null).Select(node => node.Node.Node)];
+
     /// <summary>Null if the config group does not answer, or knows no entities.</summary>
     public static async Task<EntityShards?> FindAsync(ClusterSource source, ClusterPoll poll)
     {

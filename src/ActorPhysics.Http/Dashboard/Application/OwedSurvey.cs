@@ -1,4 +1,5 @@
 using System.Text;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Nodes.Replicas.Ports;
@@ -14,6 +15,8 @@ internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
 {
     private const int MaxReadPerShard = 50;
     private const int MaxListed = 10;
+
+    private NodeId[] AnsweringNodes { get; init; } = [];
 
     private IEnumerable<DeadEffect> Dead => pages.SelectMany(page => page.Dead).OrderByDescending(dead => dead.GivenUpAt);
 
@@ -37,7 +40,8 @@ internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
             }
         }
 
-        return new OwedSurvey([.. pages], trouble is null ? null : $"{answers.Length - pages.Count} shard(s) are left out: {trouble}.");
+        string? missing = trouble is null ? null : $"{answers.Length - pages.Count} shard(s) are left out: {trouble}.";
+        return new OwedSurvey([.. pages], missing) { AnsweringNodes = shards.AnsweringNodes };
     }
 
     public Listing<QueueRow> ListQueues() => new(
@@ -66,8 +70,14 @@ internal sealed class OwedSurvey(OutboxPage[] pages, string? gap)
         return new([.. Dead.Select(RowOf).Where(row => row.Owner == owner)], gap ?? cut);
     }
 
-    private static RunningRow RowOf(ListedAttempt call) => new(
-        StoredText.NameOf(Encoding.UTF8.GetBytes(call.Owner)), call.Destination, call.Request, call.Node.ToString(), call.Attempt, call.AgeMs / 1000);
+    private RunningRow RowOf(ListedAttempt call) => new(
+        StoredText.NameOf(Encoding.UTF8.GetBytes(call.Owner)),
+        call.Destination,
+        call.Request,
+        call.Node.ToString(),
+        IsNodeSilent: !AnsweringNodes.Contains(call.Node),
+        call.Attempt,
+        call.AgeMs / 1000);
 
     private static DeadLetterRow RowOf(DeadEffect dead) => new(
         dead.Effect.Id.ToString(),

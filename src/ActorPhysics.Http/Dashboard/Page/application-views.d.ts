@@ -32,7 +32,15 @@ interface CallFigures {
 interface CallSummary { rate: number; figures: CallFigures }
 interface RequestRow { type: string; request: string; summary: CallSummary; calls: number[] }
 interface BusyRow { entity: EntityName; calls: number }
-interface RunningRow { owner: EntityName; destination: string; request: string; node: string; attempt: number; ageSeconds: number }
+interface RunningRow {
+  owner: EntityName;
+  destination: string;
+  request: string;
+  node: string;
+  isNodeSilent: boolean;
+  attempt: number;
+  ageSeconds: number;
+}
 interface DeadLetterRow { id: string; owner: EntityName | null; queue: string; attempts: number; givenUpAtMs: number; reason: string }
 interface SetAsideRow { entity: EntityName; description: string }
 

@@ -34,7 +34,9 @@ export function showApplication(cluster, application) {
   showCharts(application);
   render("requests", application.requests.length ? requestTable(application.requests) : note("No entity was called in the last five minutes."));
   render("busiest", ...listing(application.busiest, "No entity stands out.", busiestTable));
-  render("destinations", ...listing(application.destinations, "Nothing is owed.", rows => destinationTable(rows, application.running.rows)));
+  const running = application.running.rows.filter(call => !call.isNodeSilent);
+  render("destinations",
+    ...listing(application.destinations, "Nothing is owed.", rows => destinationTable(rows, running)));
   render("deliveries", application.deliveries.length ? deliveryTable(application.deliveries) : note("None has ended."));
   render("running", ...listing(application.running, "None is running.", runningTable));
   render("event-consumers", application.consumers.length ? consumerTable(application.consumers) : note("No process reports one."));

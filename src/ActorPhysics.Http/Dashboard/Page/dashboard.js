@@ -21,8 +21,12 @@ const TABS = {
   Application: ["application"], Entities: ["search", "entity"], Waiting: ["waiting"], Cluster: ["overview", "group"],
 };
 
-/** These read much of every shard, so polls do not repeat them once they have a result. @type {ViewName[]} */
-const COSTLY_VIEWS = ["search", "waiting"];
+/**
+ * These views read much of every shard, so polls pause for so long after a result. The waiting work shows the time of
+ * its reading, and has a button for another.
+ * @type {Partial<Record<ViewName, number>>}
+ */
+const PAUSES_MS = { search: 3000, waiting: Infinity };
 
 const live = find("live", HTMLInputElement);
 const controls = {
@@ -39,7 +43,10 @@ let cluster = null;
 let details = LOADING;
 /** What the details are about. */
 let subject = "";
-let updated = "";
+/** When the details arrived, by the page's monotonic clock. */
+let loadedAtMs = 0;
+/** The time of day at which the cluster was last read. */
+let polledAt = "";
 
 /** @param {string} path @returns {Promise<unknown>} */
 async function get(path) {
@@ -125,8 +132,13 @@ async function loadDetails() {
     .catch(failure => `Not available: ${reasonOf(failure).replace(/\.$/, "")}.`);
   if (path !== detailsPath()) return;
   followSubject();
-  if (subject === asked) details = answer;
+  if (subject !== asked) return;
+  details = answer;
+  loadedAtMs = performance.now();
 }
+
+const areDetailsDue = () =>
+  typeof details === "string" || performance.now() - loadedAtMs >= (PAUSES_MS[currentView()] ?? 0);
 
 async function poll() {
   try {
@@ -135,14 +147,16 @@ async function poll() {
 
     // The first answer decides which view opens.
     if (!cluster) await loading;
-    const isSettled = COSTLY_VIEWS.includes(currentView()) && typeof details !== "string";
-    const [latest] = await Promise.all([loading, isSettled ? null : loadDetails()]);
-    updated = ` This is the state at ${new Date().toLocaleTimeString()}.`;
+    const [latest] = await Promise.all([loading, areDetailsDue() ? loadDetails() : null]);
+    polledAt = new Date().toLocaleTimeString();
+    render("polled-at", `at ${polledAt}`);
     render("alert");
     render("summary", ...summary(latest));
     show();
   } catch (failure) {
-    render("alert", `The page cannot be refreshed (${reasonOf(failure)}) and keeps trying.${updated}`);
+    const shown = polledAt && ` This is the state at ${polledAt}.`;
+    render("alert", `The page cannot be refreshed (${reasonOf(failure)}) and keeps trying.${shown}`);
+    render("polled-at");
     render("summary", badge("bad", "disconnected"));
   } finally {
     setTimeout(poll, POLL_MS);

@@ -2,7 +2,7 @@
 /** @import { Child } from "./dom.js" */
 import { html } from "./dom.js";
 import { duration, moment, plain } from "./text.js";
-import { detailed, linkToView, note, number, table } from "./widgets.js";
+import { badge, detailed, linkToView, note, number, table } from "./widgets.js";
 
 const QUEUE_NAMES = new Map([["$timers", "Timers"], ["$entity", "Messages between entities"]]);
 
@@ -30,7 +30,7 @@ export function listing({ rows, note: remark }, ifEmpty, draw) {
 export const runningTable = rows => table(["Entity", "Request", "Node"], ["Attempt", "Age"], rows.map(call => [
   entityWithType(call.owner),
   detailed(className(call.request), call.destination),
-  call.node,
+  call.isNodeSilent ? detailed(badge("bad", "may be lost"), `${call.node} does not answer`) : call.node,
   number(call.attempt),
   duration(call.ageSeconds),
 ]));
