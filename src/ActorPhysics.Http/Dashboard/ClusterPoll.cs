@@ -17,6 +17,9 @@ namespace ActorPhysics.Http.Dashboard;
 /// <summary>A node's status, or why there is none.</summary>
 internal sealed record PolledNode(ClusterNodeStatus Node, NodeStatus? Status, TimeSpan At, string? Trouble)
 {
+    /// <summary>Its id, such as n2, as in the findings. Only a seed that has never answered has none.</summary>
+    public string Name => Node.Node == default ? Node.Name : Node.Node.ToString();
+
     public Wire.Protos.Causal.InspectReply? Causal { get; init; }
 }
 
@@ -84,8 +87,6 @@ internal sealed class ClusterPoll
     public IEnumerable<ConsumerLag> Consumers =>
         Nodes.SelectMany(node => node.Status?.Evidence?.Consumers ?? []).OrderByDescending(lag => lag.Events).DistinctBy(lag => (lag.Space, lag.Stream, lag.Consumer));
 
-    public string NameOf(NodeId node) => Array.Find(Nodes, answer => answer.Node.Node == node)?.Node.Name ?? node.ToString();
-
     private static ArchiveRow? ArchiveOf(NodeStatus[] statuses) => statuses.Max(status => status.Archive?.Restorable.UnixMilliseconds) is { } ms
         ? new ArchiveRow(ms == 0 ? null : ArchiveTime.Text(new(ms)), statuses.Any(status => status.Problems.Any(problem => problem.IsOfArchive)))
         : null;
@@ -94,13 +95,14 @@ internal sealed class ClusterPoll
     private static string IdOf(GroupId group) => group.Value.ToString(CultureInfo.InvariantCulture);
 
     private NodeRow RowOf(PolledNode answer, GroupRow[] groups) => new(
+        answer.Name,
         answer.Node.Name,
         answer.Node.Address,
         answer.Status?.Software,
         answer.Status is { Application: not "" } ? answer.Status.Application : null,
         answer.Trouble,
         Replicas.Sum(group => group.Count(replica => replica.Answer.Node == answer.Node)),
-        groups.Count(group => group.Leader == answer.Node.Name),
+        groups.Count(group => group.Leader == answer.Name),
         answer.Status is { } status ? CapacityOf(status, [.. status.Groups, .. status.Leaderless]) : null);
 
     private static CapacityRow CapacityOf(NodeStatus node, GroupStatus[] replicas) => new(
@@ -119,7 +121,7 @@ internal sealed class ClusterPoll
         int running = space.Replicas.Count(replica => replica.Problem.Length == 0);
         return new CausalRow(
             space.Name, running, space.Replicas.Length, lags.Select(lag => lag.Events).DefaultIfEmpty().Max(), added >= 0 ? added / (Ended - previous!.Ended).TotalSeconds : null,
-            [.. lags.Where(lag => !lag.IsReachable).Select(lag => NameOf(lag.Node)).Distinct()]);
+            [.. lags.Where(lag => !lag.IsReachable).Select(lag => lag.Node.ToString()).Distinct()]);
     }
 
     private static GroupRow RowOf(PolledReplica[] replicas, IEnumerable<PolledReplica> before)
@@ -144,7 +146,7 @@ internal sealed class ClusterPoll
         double? writes = RateOf(best, before, counted => counted.Commands);
         return new GroupRow(IdOf(best.Group.Group), best.Group.Name, state)
         {
-            Leader = leads ? best.Answer.Node.Name : null,
+            Leader = leads ? best.Answer.Name : null,
             Epoch = best.Group.LeaderEpoch.Value,
             Running = running.Length,
             Members = configuration?.Members.Length ?? replicas.Length,

@@ -55,7 +55,7 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
     {
         ResponseOutcome.Ok => null,
         ResponseOutcome.NotAuthorized => $"Not shown: {answer.Detail}",
-        _ => $"{replica.Answer.Node.Name} is left out: {answer.Detail}",
+        _ => $"{replica.Answer.Name} is left out: {answer.Detail}",
     };
 
     private IEnumerable<MemberRow> Members()
@@ -64,13 +64,18 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
         {
             string trouble = status.Incarnation == Newest.Incarnation ? replica.StoppedBecause : "superseded by a forced recovery";
             yield return new MemberRow(
-                answer.Node.Name, replica.Replica.ToString(), replica.Role.ToString().ToLowerInvariant(), trouble.Length > 0 ? trouble : null,
+                answer.Name,
+                replica.Replica.ToString(),
+                replica.Role.ToString().ToLowerInvariant(),
+                trouble.Length > 0 ? trouble : null,
                 [replica.TrimmedThrough.Value, replica.StableRead.Value, replica.Applied.Value, replica.Committed.Value, replica.Durable.Value, replica.Appended.Value]);
         }
 
         foreach (Member silent in (Newest.Configuration?.Members ?? []).ExceptBy(_replicas.Select(replica => replica.Status.Replica), member => member.Replica))
         {
-            yield return new MemberRow(poll.NameOf(silent.Node), silent.Replica.ToString(), silent.Role.ToString().ToLowerInvariant(), "no answer", Boundaries: null);
+            string role = silent.Role.ToString().ToLowerInvariant();
+            yield return new MemberRow(
+                silent.Node.ToString(), silent.Replica.ToString(), role, "no answer", Boundaries: null);
         }
     }
 
@@ -135,7 +140,8 @@ internal sealed class GroupReader(ClusterSource source, ClusterPoll poll, GroupI
 
     private static PositionView[] ViewOf(EpochRuns runs) => [.. runs.Runs.Select(run => new PositionView(run.Epoch.Value, run.First.Value))];
 
-    private string NameOf(ReplicaId replica) => Newest.Configuration?.Find(replica) is { } member ? poll.NameOf(member.Node) : replica.ToString();
+    private string NameOf(ReplicaId replica) =>
+        Newest.Configuration?.Find(replica) is { } member ? member.Node.ToString() : replica.ToString();
 
     private static string NameOf(HistoryFate fate) => fate switch
     {

@@ -66,8 +66,17 @@ internal sealed record WaitingCallRow(
 /// <param name="RestorePoint">The time of the last one; null if there is none.</param>
 internal sealed record ArchiveRow(string? RestorePoint, bool IsFailing);
 
+/// <param name="ConfiguredName">From the settings. It labels the node's metrics.</param>
 internal sealed record NodeRow(
-    string Name, string Address, string? Software, string? Application, string? Trouble, int Replicas, int Leads, CapacityRow? Capacity);
+    string Name,
+    string ConfiguredName,
+    string Address,
+    string? Software,
+    string? Application,
+    string? Trouble,
+    int Replicas,
+    int Leads,
+    CapacityRow? Capacity);
 
 /// <summary>Room is what is left until a quota; null if it is unknown.</summary>
 /// <param name="StoredBytes">The newest snapshots and the retained logs.</param>

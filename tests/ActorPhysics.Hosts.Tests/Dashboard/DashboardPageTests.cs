@@ -63,6 +63,8 @@ public sealed class DashboardPageTests(Browser browser) : IClassFixture<Browser>
         await page.ClickAsync("#groups a");
         await Expect(page.Locator("#effects td[data-label=Key]")).ToHaveTextAsync(Markup);
         await Expect(page.Locator("#queues td[data-label=State]")).ToHaveTextAsync("running");
+        await Expect(page.Locator("#figures dd bdi").First).ToHaveTextAsync("n1");
+        await Expect(page.Locator("#members td bdi").First).ToHaveTextAsync("n1");
         await page.Locator("#history a").First.ClickAsync();
         await Expect(page.Locator("#entry dd").First).ToContainTextAsync("1 of epoch");
 
@@ -70,7 +72,9 @@ public sealed class DashboardPageTests(Browser browser) : IClassFixture<Browser>
         await page.RouteAsync("**/*.json*", async route =>
         {
             string json = await (await route.FetchAsync(new() { Timeout = 0 })).TextAsync();
-            await route.FulfillAsync(new() { ContentType = "application/json", Body = Regex.Replace(json, "\"(mail|node-1|post)\"", JsonSerializer.Serialize(Markup), RegexOptions.NonBacktracking) });
+            string body = Regex.Replace(
+                json, "\"(mail|n1|node-1|post)\"", JsonSerializer.Serialize(Markup), RegexOptions.NonBacktracking);
+            await route.FulfillAsync(new() { ContentType = "application/json", Body = body });
         });
         await ShowsMarkupAsTextAsync("#members");
         await page.ClickAsync(".brand");

@@ -17,7 +17,7 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
 
     /// <summary>The failed calls, attempts at destinations and requests together.</summary>
     public long Failures => Requests.SelectMany(request => request.Steps).Sum(step => step.Failed)
-        + CausesOf(reports.SelectMany(report => report.Deliveries.Concat(report.FailedRequests))).Sum(row => row.Count);
+        + CountOf(reports.SelectMany(report => report.Deliveries.Concat(report.FailedRequests)), EndKind.Failed);
 
     private IEnumerable<RequestActivity> Requests => reports.SelectMany(report => report.Requests);
 
@@ -106,7 +106,7 @@ internal sealed class ActivitySurvey(NodeActivity[] reports, string[] gaps)
 
     private static async Task<(NodeActivity? Report, string? Gap)> AskAsync(ClusterSource source, PolledNode node)
     {
-        string name = node.Node.Name;
+        string name = node.Name;
         if (node.Status is null)
         {
             return (null, $"{name} does not answer");

@@ -61,7 +61,7 @@ export function showOverview({ nodes, groups, causalSpaces, findings, checked, c
     tile("Effects owed", number(sum(groups, "effectsOwed")), count(sum(groups, "deadLetters") ?? 0, "dead letter")));
   render("findings", ...diagnosis(findings, checked));
   render("nodes", table(["Node", "State"], ["Replicas", "Leads"], nodes.map(node => [
-    detailed(node.name, node.address),
+    detailed(node.name, whereabouts(node)),
     ...node.trouble === null
       ? [detailed(badge("good", "up"), [node.application, node.software].filter(Boolean).join(" on ")), number(node.replicas), number(node.leads)]
       : [detailed(badge("bad", "no answer"), node.trouble), "–", "–"],
@@ -73,6 +73,10 @@ export function showOverview({ nodes, groups, causalSpaces, findings, checked, c
     : note("No leader reports a consumer that you may read."));
   showGroups(groups);
 }
+
+/** @param {NodeRow} node */
+const whereabouts = ({ name, configuredName, address }) =>
+  configuredName === name ? address : `${configuredName} at ${address}`;
 
 /** @param {NodeRow[]} nodes */
 function showCapacity(nodes) {

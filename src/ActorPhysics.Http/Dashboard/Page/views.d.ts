@@ -18,6 +18,7 @@ interface ConsumerLag { space: string; stream: string; consumer: string; events:
 interface EntityCounts { type: string; entities: number; timers: number; overdueTimers: number }
 interface NodeRow {
   name: string;
+  configuredName: string;
   address: string;
   software: string | null;
   application: string | null;
