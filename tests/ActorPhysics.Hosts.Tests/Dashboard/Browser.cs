@@ -52,7 +52,7 @@ public sealed class Browser : IAsyncLifetime
         page.SetDefaultTimeout(TimeoutMs);
         page.PageError += (_, error) => Problems.Enqueue(error);
         page.Console += (_, message) => NoteIf(message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal), message.Text);
-        string path = url.Split('?')[0];
+        string path = url.Split('?', '#')[0];
         page.Request += (_, request) => NoteIf(!request.Url.StartsWith(path, StringComparison.Ordinal), request.Url);
         await page.GotoAsync(url);
         return page;

@@ -128,7 +128,8 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
         }
 
         var reader = new EntityReader(await FindShardsAsync().ConfigureAwait(false));
-        return await reader.ReadAsync(key, before, viewer.OutboxRefusal).ConfigureAwait(false);
+        string? childrenFrom = query.ContainsKey("children") ? query["from"].ToString() : null;
+        return await reader.ReadAsync(key, before, childrenFrom, viewer.OutboxRefusal).ConfigureAwait(false);
     }
 
     private async Task<EntityShards> FindShardsAsync() =>

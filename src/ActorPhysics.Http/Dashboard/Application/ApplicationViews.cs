@@ -86,7 +86,17 @@ internal sealed record WaitingRow(EntityName Entity, string Step, ulong SinceMs)
 internal sealed record FailingRow(EntityName Entity, string Reason, uint Attempts, ulong SinceMs, bool IsGivenUp);
 
 /// <param name="Preview">The beginning of the state.</param>
-internal sealed record FoundRow(EntityName Entity, string Preview, int StateBytes, ulong ChangedAtMs);
+internal sealed record FoundRow(EntityName Entity, StepView? Step, string Preview, int StateBytes, ulong ChangedAtMs);
+
+/// <summary>Where a process stands.</summary>
+/// <param name="OverdueAtMs">Null if the step may wait for ever.</param>
+internal sealed record StepView(string Name, long SinceMs, long? OverdueAtMs, bool HasEnded);
+
+/// <param name="Next">Where the next page of all children begins; null unless this is a page before the last.</param>
+internal sealed record ChildrenView(ChildRow[] Rows, bool HasMore, string? Next);
+
+/// <param name="Absence">Why there is no state to read the step from; null if there is one.</param>
+internal sealed record ChildRow(EntityName Entity, StepView? Step, string? Absence);
 
 /// <param name="State">Null if the entity does not exist. It may still have events and owed work.</param>
 internal sealed record EntityView(
@@ -94,7 +104,7 @@ internal sealed record EntityView(
     StateView? State,
     bool IsPaused,
     EntityName? Parent,
-    Listing<EntityName> Children,
+    ChildrenView Children,
     Listing<TimerView> Timers,
     Listing<PendingRow> Pending,
     Listing<RunningRow> Running,
@@ -103,7 +113,8 @@ internal sealed record EntityView(
     bool HasOlderEvents);
 
 /// <param name="Json">Indented. It is text, because JavaScript would round large numbers.</param>
-internal sealed record StateView(string Json, string Version, int Bytes, ulong ChangedAtMs, CollectionSize[] Collections);
+internal sealed record StateView(
+    StepView? Step, string Json, string Version, int Bytes, ulong ChangedAtMs, CollectionSize[] Collections);
 
 internal sealed record CollectionSize(string Name, bool IsList, long Count);
 

@@ -2,13 +2,10 @@ using System.Globalization;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
-using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
-using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http.Dashboard.Application;
 
@@ -24,20 +21,24 @@ internal sealed class EntityReader(EntityShards shards)
     {
         var scan = new Scan { Prefix = prefix, After = after, Limit = PageRows, PassesLocks = true };
         PeerAnswer[] answers = await shards.ReadAllAsync(EntityRequests.Encode(new EntityRequest { Scan = scan })).ConfigureAwait(false);
+        IEnumerable<ScanPage> pages = answers.Select(answer => EntityShards.Parse(ScanPage.Parser, answer));
         (List<EntityRow> rows, ByteString? end) = EntityScan.Join(
-            [.. shards.Map.Shards.Zip(answers, (shard, answer) => (shard.Range, Parse(ScanPage.Parser, answer)))], shards.Map.Kind);
+            [.. shards.Map.Shards.Zip(pages, (shard, page) => (shard.Range, page))], shards.Map.Kind);
         ByteString? next = rows.Count > PageRows ? rows[PageRows - 1].Key : end;
         return new SearchView([.. rows.Take(PageRows).Select(RowOf)], next is null ? null : StoredText.NameOf(next.Span).Id);
     }
 
     /// <param name="eventsBefore">An event's number; 0 for the newest events.</param>
+    /// <param name="childrenFrom">See <see cref="ChildReader.ReadAsync"/>.</param>
     /// <param name="outboxRefusal">Why the viewer may not see running calls and dead letters; null if there is no reason.</param>
     /// <exception cref="ViewRefusedException">The shard does not answer.</exception>
-    public async Task<EntityView> ReadAsync(ByteString key, long eventsBefore, string? outboxRefusal)
+    public async Task<EntityView> ReadAsync(
+        ByteString key, long eventsBefore, string? childrenFrom, string? outboxRefusal)
     {
         Shard shard = shards.Map.Find(key.Span);
-        byte[] query = ClusterSource.FollowerRead(EntityRequests.Encode(new EntityRequest { Key = key, DetailsBefore = eventsBefore }));
-        EntityDetails details = Parse(EntityDetails.Parser, await shards.AskAsync(shard, RequestKind.Read, query).ConfigureAwait(false));
+        var query = new EntityRequest { Key = key, DetailsBefore = eventsBefore };
+        EntityDetails details =
+            EntityShards.Parse(EntityDetails.Parser, await shards.ReadAsync(query).ConfigureAwait(false));
         OwedSurvey owed = outboxRefusal is null
             ? await OwedSurvey.ReadAsync(shards, [shard], key.ToStringUtf8()).ConfigureAwait(false)
             : new([], $"Not shown: {outboxRefusal}.");
@@ -47,7 +48,7 @@ internal sealed class EntityReader(EntityShards shards)
             details.Row.Version == 0 ? null : ViewOf(details.Row),
             details.IsPaused,
             details.Parent.IsEmpty ? null : StoredText.NameOf(details.Parent.Span),
-            new([.. details.Children.Select(child => StoredText.NameOf(child.Span))], details.HasMoreChildren ? "It has more children." : null),
+            await new ChildReader(shards).ReadAsync(key, details, childrenFrom).ConfigureAwait(false),
             new([.. details.Timers.OrderBy(timer => timer.Due).Select(ViewOf)], details.HasMoreTimers ? "The entity has more timers." : null),
             new(pending, details.HasMorePending ? "The entity owes more." : null),
             owed.ListRunning(),
@@ -56,28 +57,14 @@ internal sealed class EntityReader(EntityShards shards)
             details.HasOlderEvents);
     }
 
-    private static T Parse<T>(MessageParser<T> parser, PeerAnswer answer)
-        where T : IMessage<T>
-    {
-        if (answer.IsDone)
-        {
-            return parser.ParseFrom(answer.Result.Span);
-        }
-
-        throw answer.Outcome switch
-        {
-            ResponseOutcome.NotAuthorized => new ViewRefusedException(StatusCodes.Status403Forbidden, answer.Detail),
-            _ => new(StatusCodes.Status503ServiceUnavailable, $"a shard does not answer: {answer.Detail}"),
-        };
-    }
-
     private static ulong ChangeTimeOf(EntityRow row) => row.ChangedAt >> StreamRequests.ClockCounterBits;
 
     private static FoundRow RowOf(EntityRow row)
     {
         string state = StoredText.Format(row.State, isIndented: false);
         string preview = state.Length > PreviewLength ? $"{string.Concat(state.EnumerateRunes().Take(PreviewLength))}…" : state;
-        return new FoundRow(StoredText.NameOf(row.Key.Span), preview, row.State.Length, ChangeTimeOf(row));
+        StepView? step = ProcessMembers.ViewOf(row.State);
+        return new FoundRow(StoredText.NameOf(row.Key.Span), step, preview, row.State.Length, ChangeTimeOf(row));
     }
 
     private static PendingRow RowOf(PendingWork item, bool showsFailure) => new(
@@ -90,6 +77,7 @@ internal sealed class EntityReader(EntityShards shards)
         item.WaitsForLimit);
 
     private static StateView ViewOf(EntityRow row) => new(
+        ProcessMembers.ViewOf(row.State),
         StoredText.Format(row.State, isIndented: true),
         row.Version.ToString("x16", CultureInfo.InvariantCulture),
         row.State.Length,

@@ -1,12 +1,16 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Nodes.Monitoring;
 using ActorPhysics.Nodes.Replicas.Ports;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.ControlPlane;
 using ActorPhysics.Wire.Machines;
+using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using ActorPhysics.Wire.Space;
+using Google.Protobuf;
+using Microsoft.AspNetCore.Http;
 
 namespace ActorPhysics.Http.Dashboard.Application;
 
@@ -28,6 +32,26 @@ internal sealed class EntityShards(ClusterSource source, ClusterPoll poll, Shard
             ? new EntityShards(source, poll, map)
             : null;
     }
+
+    /// <exception cref="ViewRefusedException">The shard has not answered.</exception>
+    public static T Parse<T>(MessageParser<T> parser, PeerAnswer answer)
+        where T : IMessage<T>
+    {
+        if (answer.IsDone)
+        {
+            return parser.ParseFrom(answer.Result.Span);
+        }
+
+        throw answer.Outcome switch
+        {
+            ResponseOutcome.NotAuthorized => new ViewRefusedException(StatusCodes.Status403Forbidden, answer.Detail),
+            _ => new(StatusCodes.Status503ServiceUnavailable, $"a shard does not answer: {answer.Detail}"),
+        };
+    }
+
+    /// <summary>Sends a query about one entity to its shard.</summary>
+    public Task<PeerAnswer> ReadAsync(EntityRequest query) =>
+        AskAsync(map.Find(query.Key.Span), RequestKind.Read, ClusterSource.FollowerRead(EntityRequests.Encode(query)));
 
     /// <summary>The answers are in the order of the map's shards.</summary>
     public Task<PeerAnswer[]> ReadAllAsync(byte[] query) => Task.WhenAll(

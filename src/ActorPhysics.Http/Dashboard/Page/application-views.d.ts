@@ -61,14 +61,23 @@ interface ReportView { steps: Listing<StepRow>; processes: Listing<WaitingRow>; 
 interface StepRow { step: string; count: number; hasMore: boolean }
 interface WaitingRow { entity: EntityName; step: string; sinceMs: number }
 interface FailingRow { entity: EntityName; reason: string; attempts: number; sinceMs: number; isGivenUp: boolean }
-interface FoundRow { entity: EntityName; preview: string; stateBytes: number; changedAtMs: number }
+interface FoundRow {
+  entity: EntityName;
+  step: StepView | null;
+  preview: string;
+  stateBytes: number;
+  changedAtMs: number;
+}
+interface StepView { name: string; sinceMs: number; overdueAtMs: number | null; hasEnded: boolean }
+interface ChildrenView { rows: ChildRow[]; hasMore: boolean; next: string | null }
+interface ChildRow { entity: EntityName; step: StepView | null; absence: string | null }
 
 interface EntityView {
   group: string;
   state: StateView | null;
   isPaused: boolean;
   parent: EntityName | null;
-  children: Listing<EntityName>;
+  children: ChildrenView;
   timers: Listing<TimerView>;
   pending: Listing<PendingRow>;
   running: Listing<RunningRow>;
@@ -76,7 +85,14 @@ interface EntityView {
   events: EventView[];
   hasOlderEvents: boolean;
 }
-interface StateView { json: string; version: string; bytes: number; changedAtMs: number; collections: CollectionSize[] }
+interface StateView {
+  step: StepView | null;
+  json: string;
+  version: string;
+  bytes: number;
+  changedAtMs: number;
+  collections: CollectionSize[];
+}
 interface CollectionSize { name: string; isList: boolean; count: number }
 interface TimerView { name: string; request: string; dueAtMs: number; periodMs: number; cron: string | null; isFired: boolean; isDead: boolean }
 interface PendingRow {

@@ -21,6 +21,13 @@ export const entityLink = ({ type, id }) => html("a", { href: linkToView("entity
 /** @param {EntityName} entity */
 export const entityWithType = entity => detailed(entityLink(entity), entity.type);
 
+/** @param {StepView} step */
+export function stepName({ name, overdueAtMs, hasEnded }) {
+  const isOverdue = overdueAtMs !== null && overdueAtMs < Date.now();
+  const mark = hasEnded ? html("span", { class: "note" }, "(ended)") : isOverdue && badge("warning", "overdue");
+  return html("span", {}, plain(name), ...mark ? [" ", mark] : []);
+}
+
 /** @template Row @param {Listing<Row>} listed @param {string} ifEmpty @param {(rows: Row[]) => Element} draw @returns {Child[]} */
 export function listing({ rows, note: remark }, ifEmpty, draw) {
   return rows.length ? [draw(rows), remark && note(remark)] : [note(remark ?? ifEmpty)];

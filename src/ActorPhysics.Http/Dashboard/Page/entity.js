@@ -1,7 +1,10 @@
 // One entity: its state, timers, owed work and events.
 /** @import { Child } from "./dom.js" */
 import { html, render } from "./dom.js";
-import { className, deadLetterTable, entityWithType, listing, queueName, runningTable } from "./entity-widgets.js";
+import {
+  className, deadLetterTable, entityWithType, listing, queueName, runningTable, stepName,
+} from "./entity-widgets.js";
+import { showFamily } from "./family.js";
 import { duration, jsonBlock, moment, plain } from "./text.js";
 import { badge, count, detailed, linkTo, linkToView, note, number, route, size, table } from "./widgets.js";
 
@@ -14,15 +17,17 @@ export function showEntity(entity) {
     plain(route().get("id") ?? ""));
   if (typeof entity === "string") {
     render("entity-note", note(entity));
-    ["state", "timers", "pending", "own-running", "own-dead-letters", "events"].forEach(part => render(part));
+    ["state", "parent", "children", "timers", "pending", "own-running", "own-dead-letters", "events"]
+      .forEach(part => render(part));
     return;
   }
 
   render("entity-note", entity.isPaused ? note("This entity is paused. Its timers, messages and calls wait for 'entities resume'.") : null);
   render("state",
-    ...entity.state ? stateOf(entity.state, entity.group) : [note("This entity does not exist, or has been deleted.")],
-    entity.parent ? linkTable("Parent", [entity.parent]) : null,
-    ...entity.children.rows.length ? listing(entity.children, "", rows => linkTable("Children", rows)) : []);
+    ...entity.state
+      ? stateOf(entity.state, entity.group)
+      : [note("This entity does not exist, or has been deleted.")]);
+  showFamily(entity);
   render("timers", ...listing(entity.timers, "It has no timers.", timerTable));
   render("pending", ...listing(entity.pending, "It owes nothing.", pendingTable));
   render("own-running", ...listing(entity.running, "None is running.", runningTable));
@@ -35,11 +40,12 @@ export function showEntity(entity) {
 }
 
 /** @param {StateView} state @param {string} group @returns {Child[]} */
-function stateOf({ json, version, bytes, changedAtMs, collections }, group) {
+function stateOf({ step, json, version, bytes, changedAtMs, collections }, group) {
   /** @param {Child} name @param {Child} value */
   const fact = (name, value) => [html("dt", {}, name), html("dd", {}, value)];
   return [
     html("dl", { class: "facts" },
+      ...step ? [...fact("Step", stepName(step)), ...fact("Since", moment(step.sinceMs))] : [],
       ...fact("Changed", moment(changedAtMs)),
       ...fact("Version", html("code", {}, version)),
       ...fact("Size", size(bytes)),
@@ -48,9 +54,6 @@ function stateOf({ json, version, bytes, changedAtMs, collections }, group) {
     jsonBlock(json),
   ];
 }
-
-/** @param {string} title @param {EntityName[]} processes */
-const linkTable = (title, processes) => table([title], [], processes.map(name => [entityWithType(name)]));
 
 /** @param {TimerView} timer */
 function timerState({ isDead, isFired, cron, periodMs }) {

@@ -1,6 +1,6 @@
 // Lists the entity types, and finds the entities of one by the beginning of their ids.
 import { html, render } from "./dom.js";
-import { entityLink } from "./entity-widgets.js";
+import { entityLink, stepName } from "./entity-widgets.js";
 import { showReport } from "./report.js";
 import { moment, plain } from "./text.js";
 import { linkTo, linkToView, note, number, route, size, table } from "./widgets.js";
@@ -38,7 +38,7 @@ const typeTable = (rows, chosen) => table(["Type"], ["Entities", "Timers", "Over
 /** @param {FoundRow[]} rows */
 const foundTable = rows => table(["Id", "State"], ["Size", "Changed"], rows.map(row => [
   entityLink(row.entity),
-  html("code", {}, plain(row.preview)),
+  html("span", {}, row.step && html("div", {}, stepName(row.step)), html("code", {}, plain(row.preview))),
   size(row.stateBytes),
   moment(row.changedAtMs),
 ]));

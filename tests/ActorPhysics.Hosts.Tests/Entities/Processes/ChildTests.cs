@@ -72,7 +72,8 @@ public sealed class ChildTests
         Assert.Null(await entities.ReadParentAsync("film", "a"));
         Assert.Equal("film/a", (string?)(await ShowAsync(cluster, "scene", first.Id))["parent"]);
         Assert.Contains($"  scene/{first.Id}", await cluster.SucceedsAsync("entities", "show", "film", "a"), StringComparison.Ordinal);
-        Assert.Equal(first.Id, (string?)(await ReadDashboardAsync(cluster))["children"]!["rows"]![0]!["id"]);
+        JsonNode child = (await ReadDashboardAsync(cluster))["children"]!["rows"]![0]!;
+        Assert.Equal(first.Id, (string?)child["entity"]!["id"]);
 
         await cluster.SucceedsAsync("entities", "delete", "scene", first.Id, "--force");
         await entities.States<FilmState>().WaitUntilAsync("a", film => film.Clips == "?").WaitAsync(CommandLine.Patience);
