@@ -54,8 +54,8 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
         }
     }
 
-    /// <summary>"type/", followed by the parameter if the query has it.</summary>
-    private static ByteString KeyOf(IQueryCollection query, string parameter)
+    /// <summary>The query's "type/", followed by the value of a parameter if there is one.</summary>
+    private static ByteString KeyOf(IQueryCollection query, string parameter, string? rest)
     {
         string type = Names.Require(query["type"], "type");
         if (!Names.IsOfApplicationType(type))
@@ -63,7 +63,6 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             throw new ViewRefusedException(StatusCodes.Status400BadRequest, "that is no name of an entity type");
         }
 
-        string? rest = query[parameter];
         return ByteString.CopyFromUtf8($"{type}/{(string.IsNullOrEmpty(rest) ? "" : Names.Require(rest, parameter))}");
     }
 
@@ -105,10 +104,16 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
 
     private async Task<SearchView> SearchAsync(IQueryCollection query, Viewer viewer)
     {
-        ByteString prefix = KeyOf(query, "prefix");
-        ByteString after = query.ContainsKey("after") ? KeyOf(query, "after") : ByteString.Empty;
+        // An id that was copied from a log or a mail often comes with spaces.
+        ByteString prefix = KeyOf(query, "prefix", query["prefix"].ToString().Trim());
+        ByteString after = query.ContainsKey("after") ? KeyOf(query, "after", query["after"]) : ByteString.Empty;
         EntityShards shards = await FindShardsAsync().ConfigureAwait(false);
         SearchView found = await new EntityReader(shards).SearchAsync(prefix, after).ConfigureAwait(false);
+        if (found.Rows is [])
+        {
+            await RequireKnownTypeAsync(query).ConfigureAwait(false);
+        }
+
         var report = new ReadReport
         {
             Prefix = ByteString.CopyFromUtf8($"{query["type"]}/"),
@@ -121,7 +126,7 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
     private async Task<EntityView> ReadEntityAsync(IQueryCollection query, Viewer viewer)
     {
         Names.Require(query["id"], "id");
-        ByteString key = KeyOf(query, "id");
+        ByteString key = KeyOf(query, "id", query["id"]);
         if (!long.TryParse((string?)query["before"] ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long before))
         {
             throw new ViewRefusedException(StatusCodes.Status400BadRequest, "before is the number of an event");
@@ -129,7 +134,24 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
 
         var reader = new EntityReader(await FindShardsAsync().ConfigureAwait(false));
         string? childrenFrom = query.ContainsKey("children") ? query["from"].ToString() : null;
-        return await reader.ReadAsync(key, before, childrenFrom, viewer.OutboxRefusal).ConfigureAwait(false);
+        EntityView entity =
+            await reader.ReadAsync(key, before, childrenFrom, viewer.OutboxRefusal).ConfigureAwait(false);
+        if (entity is { State: null, Events: [] })
+        {
+            await RequireKnownTypeAsync(query).ConfigureAwait(false);
+        }
+
+        return entity;
+    }
+
+    private async Task RequireKnownTypeAsync(IQueryCollection query)
+    {
+        string type = query["type"].ToString();
+        ClusterPoll poll = await poller.LatestAsync().ConfigureAwait(false);
+        if (await KnownTypes.IsUnknownAsync(source, poll, type).ConfigureAwait(false))
+        {
+            throw new ViewRefusedException(StatusCodes.Status404NotFound, $"no node knows the entity type '{type}'");
+        }
     }
 
     private async Task<EntityShards> FindShardsAsync() =>

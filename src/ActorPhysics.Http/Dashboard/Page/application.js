@@ -5,6 +5,7 @@ import {
   callsOf, className, deadLetterTable, entityLink, entityWithType, listing, queueName, runningTable,
 } from "./entity-widgets.js";
 import { failuresIn, showFailures } from "./failures.js";
+import { typeList } from "./search.js";
 import { duration, plain } from "./text.js";
 import {
   badge, count, detailed, latency, linkToView, note, number, queueState, route, size, sum, table, tile,
@@ -31,13 +32,15 @@ export function showApplication(cluster, application) {
     ...application.gaps.map(gap => html("p", { class: "finding" }, `Calls are missing: ${gap}.`)));
   showTotals(cluster, application);
   showFailures(application);
+  render("types", typeList(cluster, null));
   showCharts(application);
   render("requests", application.requests.length ? requestTable(application.requests) : note("No entity was called in the last five minutes."));
   render("busiest", ...listing(application.busiest, "No entity stands out.", busiestTable));
   const running = application.running.rows.filter(call => !call.isNodeSilent);
   render("destinations",
     ...listing(application.destinations, "Nothing is owed.", rows => destinationTable(rows, running)));
-  render("deliveries", application.deliveries.length ? deliveryTable(application.deliveries) : note("None has ended."));
+  render("deliveries",
+    application.deliveries.length ? deliveryTable(application.deliveries) : note("None has ended."));
   render("running", ...listing(application.running, "None is running.", runningTable));
   render("event-consumers", application.consumers.length ? consumerTable(application.consumers) : note("No process reports one."));
   render("dead-letters", ...listing(application.deadLetters, "There are none.", deadLetterTable));

@@ -26,7 +26,30 @@ export function find(id, type) {
  * @param {string} id @param {Child[]} children
  */
 export function render(id, ...children) {
-  patchChildren(find(id, Element), html("div", {}, ...children));
+  const part = find(id, HTMLElement);
+  const focused = part.querySelector("a:focus");
+  const href = focused?.getAttribute("href");
+  const subject = focused && subjectOf(focused);
+  patchChildren(part, html("div", {}, ...children));
+  if (focused) keepFocus(part, focused, subject, href);
+}
+
+/** What a link stands for. Its address may change while that stays, as that of "Next" does. @param {Element} link */
+const subjectOf = link => link.getAttribute("data-subject") ?? link.textContent;
+
+/**
+ * Rows are patched by their position, so a link may now stand for something else. The focus follows its subject, and
+ * rests on the part itself if that has gone.
+ * @param {HTMLElement} part @param {Element} focused @param {string | null} subject @param {string | null} [href]
+ */
+function keepFocus(part, focused, subject, href) {
+  const links = [...part.querySelectorAll("a")]
+    .filter(link => link.hasAttribute("href") && subjectOf(link) === subject);
+  const exact = links.filter(link => link.getAttribute("href") === href);
+  const candidates = exact.length ? exact : links;
+  if (candidates.some(link => link === focused)) return;
+  if (candidates.length === 0) part.tabIndex = -1;
+  (candidates[0] ?? part).focus({ preventScroll: true });
 }
 
 /** @param {Element} shown @param {Element} wanted */

@@ -16,7 +16,8 @@ export const callsOf = figures => figures.done + figures.refused + figures.faile
 export const className = name => html("span", { title: name }, plain(name.split(/[.+]/).at(-1) ?? name));
 
 /** @param {EntityName} entity */
-export const entityLink = ({ type, id }) => html("a", { href: linkToView("entity", { type, id }) }, plain(id));
+export const entityLink = ({ type, id }) =>
+  html("a", { href: linkToView("entity", { type, id }), "data-subject": `${type}/${id}` }, plain(id));
 
 /** @param {EntityName} entity */
 export const entityWithType = entity => detailed(entityLink(entity), entity.type);

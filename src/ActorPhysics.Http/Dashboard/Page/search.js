@@ -11,12 +11,11 @@ export const searchedType = cluster => route().get("type") ?? cluster.entities?.
 /** @param {ClusterView} cluster @param {SearchView | string} found A string says why there is no result. */
 export function showSearch(cluster, found) {
   const type = searchedType(cluster);
-  const withoutTypes = cluster.entities ? "There are no entities." : "A shard did not answer, or you may not read it.";
-  render("entities", cluster.entities?.length ? typeTable(cluster.entities, type) : note(withoutTypes));
+  render("entities", typeList(cluster, type));
   render("found-title", type ?? "Search");
   showReport(typeof found === "string" ? null : found.report);
   if (type === null || typeof found === "string") {
-    render("found", note(type === null ? withoutTypes : String(found)));
+    render("found", note(type === null ? whyNoTypes(cluster) : String(found)));
     return;
   }
 
@@ -26,6 +25,14 @@ export function showSearch(cluster, found) {
       route().has("after") ? html("a", { href: linkTo({ after: null }) }, "First") : null,
       found.next && html("a", { href: linkTo({ after: found.next }) }, "Next")));
 }
+
+/** @param {ClusterView} cluster @param {string | null} chosen */
+export const typeList = (cluster, chosen) =>
+  cluster.entities?.length ? typeTable(cluster.entities, chosen) : note(whyNoTypes(cluster));
+
+/** @param {ClusterView} cluster */
+const whyNoTypes = cluster =>
+  cluster.entities ? "There are no entities." : "A shard did not answer, or you may not read it.";
 
 /** @param {EntityCounts[]} rows @param {string | null} chosen */
 const typeTable = (rows, chosen) => table(["Type"], ["Entities", "Timers", "Overdue"], rows.map(({ type, entities, timers, overdueTimers }) => [
