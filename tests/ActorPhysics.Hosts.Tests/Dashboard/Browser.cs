@@ -44,11 +44,17 @@ public sealed class Browser : IAsyncLifetime
     }
 
     /// <summary>Closes the previous page.</summary>
-    public async Task<IPage> OpenAsync(string url, int width)
+    /// <param name="certificate">The viewer's own. With one, the server's certificate is not checked.</param>
+    public async Task<IPage> OpenAsync(string url, int width, ClientCertificate? certificate = null)
     {
         await Task.WhenAll(_browser!.Contexts.ToArray().Select(context => context.CloseAsync()));
         Problems.Clear();
-        IPage page = await _browser.NewPageAsync(new() { ViewportSize = new() { Width = width, Height = 800 } });
+        IPage page = await _browser.NewPageAsync(new()
+        {
+            ViewportSize = new() { Width = width, Height = 800 },
+            ClientCertificates = certificate is null ? null : [certificate],
+            IgnoreHTTPSErrors = certificate is not null,
+        });
         page.SetDefaultTimeout(TimeoutMs);
         page.PageError += (_, error) => Problems.Enqueue(error);
         page.Console += (_, message) => NoteIf(message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal), message.Text);

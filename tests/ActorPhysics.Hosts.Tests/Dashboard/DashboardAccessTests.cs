@@ -15,11 +15,13 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Playwright;
+using static Microsoft.Playwright.Assertions;
 
 namespace ActorPhysics.Hosts.Tests.Dashboard;
 
 [Trait(TestLevel.Name, TestLevel.Gate)]
-public sealed class DashboardAccessTests : IDisposable
+public sealed class DashboardAccessTests(Browser browser) : IClassFixture<Browser>, IDisposable
 {
     private const string Pattern = "node-{node}.test";
 
@@ -79,24 +81,9 @@ public sealed class DashboardAccessTests : IDisposable
     [Fact]
     public async Task Entities_need_a_certificate_with_the_role_read_and_dead_letters_the_role_admin()
     {
-        TlsOptions files = _certificates.Issue("node", ["node-1.test"]);
-        string settings = $$"""
-            transport.tls {
-              enabled = true, node-name-pattern = "{{Pattern}}", ca = {{Quoted.Hocon(files.AuthorityPath)}}
-              certificate = {{Quoted.Hocon(files.CertificatePath)}}, key = {{Quoted.Hocon(files.KeyPath!)}}
-            }
-            access.grants = [
-              { client = admin, role = admin }, { client = reader, role = read, space = entities }, { client = other, role = admin, group = main }
-            ]
-            """;
-        await using HostCluster cluster = await new HostCluster(Host.Standalone, nodes: 1, settings)
-        {
-            Machines = (_, machines) => machines.AddEntity<Parcel>("parcel"),
-            Effects = (_, effects) => Parcel.AddCarriers(effects),
-        }.StartAsync();
-        await cluster.UntilEntitiesAreCurrentAsync();
-        await cluster.EntitiesOf(1).Get<Parcel>("anna").AskAsync(new Label("secret"));
-        await cluster.EntitiesOf(1).Get<Parcel>("anna").AskAsync(new Ship("closed"));
+        string settings = SettingsWithRoles();
+        await using HostCluster cluster = NewCluster(settings);
+        await StartWithDeadLetterAsync(cluster);
         int port = LoopbackPorts.Find(1)[0];
         await using MonitoringEndpoint endpoint = await StartAsync(port, $"{settings}, http.always-tls = true");
         endpoint.Watch(cluster.MonitoredOf(1));
@@ -116,6 +103,46 @@ public sealed class DashboardAccessTests : IDisposable
         await GetAsync(waiting, HttpStatusCode.Forbidden, "lacks the role admin in the whole cluster", "reader");
         await GetAsync(waiting, HttpStatusCode.Forbidden, "lacks the role admin in the whole cluster", "other");
         await GetAsync(waiting, HttpStatusCode.OK, "lost", "admin");
+    }
+
+    [BrowserFact]
+    public async Task In_a_browser_each_certificate_sees_what_its_roles_allow_and_why_the_rest_is_missing()
+    {
+        string settings = SettingsWithRoles();
+        await using HostCluster cluster = NewCluster(settings);
+        await StartWithDeadLetterAsync(cluster);
+        int port = LoopbackPorts.Find(1)[0];
+        await using MonitoringEndpoint endpoint = await StartAsync(port, $"{settings}, http.always-tls = true");
+        endpoint.Watch(cluster.MonitoredOf(1));
+
+        IPage page = await OpenAsync("admin");
+        await Expect(page.Locator("#dead-letters")).ToContainTextAsync("out of business");
+
+        page = await OpenAsync("reader");
+        await Expect(page.Locator("#recent-failures")).ToContainTextAsync("1 of 1 attempt failed");
+        await Expect(page.Locator("#dead-letters")).ToContainTextAsync("lacks the role admin");
+        await page.ClickAsync("#types a");
+        await page.ClickAsync("#found td a");
+        await Expect(page.Locator("#state")).ToContainTextAsync("secret");
+        Assert.DoesNotContain("out of business", await page.ContentAsync());
+        Assert.Empty(browser.Problems);
+
+        page = await OpenAsync("other");
+        await Expect(page.Locator("#application-gaps")).ToContainTextAsync("lacks the role read");
+        await Expect(page.Locator("#summary")).Not.ToContainTextAsync("failure");
+        await page.ClickAsync("#tabs >> text=Cluster");
+        await Expect(page.Locator("#nodes")).ToContainTextAsync("n1");
+        Assert.DoesNotContain("parcel", await page.ContentAsync());
+        Assert.Empty(browser.Problems);
+
+        Task<IPage> OpenAsync(string viewer)
+        {
+            TlsOptions files = _certificates.Issue(viewer, [viewer]);
+            string origin = $"https://127.0.0.1:{port}";
+            ClientCertificate own =
+                new() { Origin = origin, CertPath = files.CertificatePath, KeyPath = files.KeyPath };
+            return browser.OpenAsync($"{origin}/", width: 1280, own);
+        }
     }
 
     [Fact]
@@ -139,6 +166,35 @@ public sealed class DashboardAccessTests : IDisposable
 
         Assert.DoesNotContain("anna", await GetAsync(
             $"{service.MonitoringUrl}/application.json", HttpStatusCode.OK, "Label", host: "localhost"));
+    }
+
+    private static HostCluster NewCluster(string settings) => new(Host.Standalone, nodes: 1, settings)
+    {
+        Machines = (_, machines) => machines.AddEntity<Parcel>("parcel"),
+        Effects = (_, effects) => Parcel.AddCarriers(effects),
+    };
+
+    private static async Task StartWithDeadLetterAsync(HostCluster cluster)
+    {
+        await cluster.StartAsync();
+        await cluster.UntilEntitiesAreCurrentAsync();
+        await cluster.EntitiesOf(1).Get<Parcel>("anna").AskAsync(new Label("secret"));
+        await cluster.EntitiesOf(1).Get<Parcel>("anna").AskAsync(new Ship("closed"));
+    }
+
+    private string SettingsWithRoles()
+    {
+        TlsOptions files = _certificates.Issue("node", ["node-1.test"]);
+        return $$"""
+            transport.tls {
+              enabled = true, node-name-pattern = "{{Pattern}}", ca = {{Quoted.Hocon(files.AuthorityPath)}}
+              certificate = {{Quoted.Hocon(files.CertificatePath)}}, key = {{Quoted.Hocon(files.KeyPath!)}}
+            }
+            access.grants = [
+              { client = admin, role = admin }, { client = reader, role = read, space = entities },
+              { client = other, role = admin, group = main }
+            ]
+            """;
     }
 
     private static async Task<MonitoringEndpoint> StartAsync(int port, string settings) =>
