@@ -79,6 +79,8 @@ internal sealed class AgentsHost : IAsyncDisposable
         }
     }
 
+    public Task StopAsync() => _app.StopAsync(CancellationToken.None);
+
     public async ValueTask DisposeAsync()
     {
         await Provider.DisposeAsync();

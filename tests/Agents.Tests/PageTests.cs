@@ -48,7 +48,35 @@ public sealed class PageTests(Browser browser) : IClassFixture<Browser>
         await page.ClickAsync("#cancel");
 
         await Expect(page.Locator("#status")).ToHaveTextAsync("Cancelled.");
+        await Expect(page.Locator(".assistant:visible").Last).ToHaveTextAsync("You wrote \"look\".");
+        await page.ReloadAsync();
+        await Expect(page.Locator("#history p").Last).ToHaveTextAsync("You wrote \"look\".");
         await host.UntilAsync(books => books.Calls[^1].Outcome == Outcome.Disconnected);
+        Assert.Empty(browser.Problems);
+    }
+
+    [BrowserFact]
+    public async Task The_page_says_while_it_has_lost_its_server_and_follows_a_reply_that_outgrows_the_window()
+    {
+        await using AgentsHost host = await AgentsHost.StartAsync();
+        IPage page = await browser.OpenAsync(host.Url, width: 400);
+        await page.RouteAsync("**/tokens", route => route.AbortAsync());
+        await page.ReloadAsync();
+        await Expect(page.Locator("#connection")).ToContainTextAsync("lost");
+
+        // The tokens come after the page has shown the new step, so only they can move it.
+        await page.AddStyleTagAsync(new() { Content = "#draft { font-size: 200px }" });
+        await SendAsync(page, "/hold on");
+        await Expect(page.Locator("#status")).ToHaveTextAsync("Writing…");
+        await page.UnrouteAllAsync();
+        await Expect(page.Locator("#draft")).ToHaveTextAsync("You wrote \"on\".");
+        await Expect(page.Locator("#connection")).ToBeHiddenAsync();
+        await Expect(page.Locator("h1")).Not.ToBeInViewportAsync();
+        await Expect(page.Locator("#cancel")).ToBeInViewportAsync();
+
+        await host.PostAndSettleAsync($"chats/{new Uri(page.Url).Fragment[1..]}/cancel");
+        await host.StopAsync();
+        await Expect(page.Locator("#connection")).ToBeInViewportAsync();
         Assert.Empty(browser.Problems);
     }
 

@@ -4,7 +4,8 @@ public sealed record AddMessage(ChatMessage Message);
 
 public sealed record Review(bool Approves);
 
-public sealed record Cancel;
+/// <param name="Draft">What the user has seen of the reply. A call's tokens are not stored.</param>
+public sealed record Cancel(ChatMessage? Draft = null);
 
 public sealed class ChatState : ProcessState
 {
@@ -43,8 +44,13 @@ public sealed class Chat : Process<ChatState>
         MoveTo(review.Approves ? RunTools : Decline);
     }
 
-    public void Handle(Cancel _)
+    public void Handle(Cancel cancel)
     {
+        if (cancel.Draft is not null && State.Step == nameof(AskModel))
+        {
+            History.Add(cancel.Draft);
+        }
+
         if (IsBusy)
         {
             MoveTo(Cancelled);

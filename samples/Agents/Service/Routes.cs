@@ -4,6 +4,8 @@ namespace ActorPhysics.Samples.Agents;
 
 public sealed record Upload(string Text, byte[]? Image = null, string ImageType = "image/png");
 
+public sealed record Interruption(string? Draft);
+
 public sealed record DocumentView(string? Step, string? Failure, string? Summary);
 
 public static class Routes
@@ -36,8 +38,15 @@ public static class Routes
         });
         chat.MapPost("/review", (string name, Review review, EntityClient entities, HttpContext http) =>
             entities.Get<Chat>(IdOf(name)).AskAsync(review, http));
-        chat.MapPost("/cancel", (string name, EntityClient entities, HttpContext http) =>
-            entities.Get<Chat>(IdOf(name)).AskAsync(new Cancel(), http));
+        chat.MapPost(
+            "/cancel",
+            async (string name, Interruption? body, EntityClient entities, FileStore files, HttpContext http) =>
+            {
+                ChatMessage? draft = body?.Draft is { Length: > 0 } text
+                    ? await files.StoreIfLargeAsync(new ChatMessage(ChatRole.Assistant, text))
+                    : null;
+                await entities.Get<Chat>(IdOf(name)).AskAsync(new Cancel(draft), http);
+            });
         chat.MapGet("/", (string name, EntityClient entities) => entities.States<ChatState>().GetAsync(IdOf(name)));
         chat.MapGet("/changes", (string name, EntityClient entities) => entities.States<ChatState>().WatchAsEvents(IdOf(name)));
         chat.MapGet("/tokens", (string name, EntityClient entities) => entities.Get<Chat>(IdOf(name)).ProgressAsEvents());

@@ -9,6 +9,7 @@ export {};
 /** @type {Record<string, string>} */
 const statusOfStep = { AskModel: 'Writing…', RunTools: 'Using tools…', Cancelled: 'Cancelled.' };
 const retryMs = 2000;
+const nearEndPx = 80;
 
 if (!location.hash) {
   history.replaceState(null, '', `#${crypto.getRandomValues(new Uint32Array(2)).join('-')}`);
@@ -22,12 +23,25 @@ const showError = (/** @type {Error} */ error) => element('status').replaceChild
 /** @param {string} path @param {object} [body] Makes it a POST. */
 async function request(path, body) {
   const options = body && { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
-  const response = await fetch(`${chat}/${path}`, options);
+  const response = await fetch(`${chat}/${path}`, options).catch(() => {
+    throw new Error('The server does not answer.');
+  });
   if (!response.ok) {
-    throw new Error((await response.json()).detail ?? response.statusText);
+    const problem = await response.json().catch(() => null);
+    throw new Error(problem?.detail ?? `The server answered with status ${response.status}.`);
   }
 
   return response;
+}
+
+/** Keeps the end of the page in view, unless the reader has scrolled up. @param {string} text */
+function appendToDraft(text) {
+  const page = document.documentElement;
+  const isAtEnd = page.scrollHeight - page.scrollTop - page.clientHeight < nearEndPx;
+  element('draft').append(text);
+  if (isAtEnd) {
+    scrollTo(0, page.scrollHeight);
+  }
 }
 
 /** @param {Content} content */
@@ -57,7 +71,7 @@ async function show(state) {
   element('draft').hidden = state?.step !== 'AskModel';
   element('review').hidden = state?.step !== 'WaitForReview';
   element('status').textContent = state?.failure ?? statusOfStep[state?.step ?? ''] ?? '';
-  element('form').scrollIntoView({ block: 'nearest' });
+  scrollTo(0, document.documentElement.scrollHeight);
 }
 
 /** @param {ChatState | null} state @returns {Promise<void>} */
@@ -69,6 +83,13 @@ function showWithRetries(state) {
   });
 }
 
+/** The paths of the streams that are down. @type {Set<string>} */
+const lost = new Set();
+
+function showConnection() {
+  element('connection').textContent = lost.size ? 'The connection to the server is lost. Trying again…' : '';
+}
+
 /** @param {string} path @param {Record<string, (data: string) => void>} handlers By the name of the event. */
 function follow(path, handlers) {
   const source = new EventSource(`${chat}/${path}`);
@@ -76,8 +97,15 @@ function follow(path, handlers) {
     source.addEventListener(name, event => handle(event.data));
   }
 
-  // A browser reconnects by itself, but not after a status such as a starting node's 503.
+  source.onopen = () => {
+    lost.delete(path);
+    showConnection();
+  };
   source.onerror = () => {
+    lost.add(path);
+    showConnection();
+
+    // A browser reconnects by itself, but not after a status such as a starting node's 503.
     if (source.readyState === EventSource.CLOSED) {
       setTimeout(() => follow(path, handlers), retryMs);
     }
@@ -99,8 +127,8 @@ async function send() {
 let showing = Promise.resolve();
 follow('changes', { message: data => showing = showing.then(() => showWithRetries(JSON.parse(data).state)) });
 follow('tokens', {
-  message: data => element('draft').append(JSON.parse(data).join('')),
-  gap: () => element('draft').append(' … '),
+  message: data => appendToDraft(JSON.parse(data).join('')),
+  gap: () => appendToDraft(' … '),
   reset: () => element('draft').replaceChildren(),
   end: () => element('draft').replaceChildren(),
 });
@@ -108,7 +136,7 @@ follow('tokens', {
 window.onhashchange = () => location.reload();
 element('approve').onclick = () => request('review', { approves: true }).catch(showError);
 element('decline').onclick = () => request('review', { approves: false }).catch(showError);
-element('cancel').onclick = () => request('cancel', {}).catch(showError);
+element('cancel').onclick = () => request('cancel', { draft: element('draft').textContent }).catch(showError);
 element('form').onsubmit = event => {
   event.preventDefault();
   send().catch(showError);
