@@ -24,6 +24,9 @@ internal sealed record ClusterPanel(NodeRow[] Nodes, GroupRow[] Groups, CausalRo
 
     /// <summary>Null unless a leader reports a rewind that is not released, or a frozen entity.</summary>
     public RewindsRow? Rewinds { get; init; }
+
+    /// <summary>Those of the application in the last five minutes; 0 if the viewer may not see its figures.</summary>
+    public long RecentFailures { get; init; }
 }
 
 /// <param name="Open">How many restores and put-backs are not released.</param>
@@ -63,8 +66,17 @@ internal sealed record WaitingCallRow(
 /// <param name="RestorePoint">The time of the last one; null if there is none.</param>
 internal sealed record ArchiveRow(string? RestorePoint, bool IsFailing);
 
+/// <param name="ConfiguredName">From the settings. It labels the node's metrics.</param>
 internal sealed record NodeRow(
-    string Name, string Address, string? Software, string? Application, string? Trouble, int Replicas, int Leads, CapacityRow? Capacity);
+    string Name,
+    string ConfiguredName,
+    string Address,
+    string? Software,
+    string? Application,
+    string? Trouble,
+    int Replicas,
+    int Leads,
+    CapacityRow? Capacity);
 
 /// <summary>Room is what is left until a quota; null if it is unknown.</summary>
 /// <param name="StoredBytes">The newest snapshots and the retained logs.</param>

@@ -26,6 +26,10 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
     public Task ServeEntityAsync(HttpContext context, Viewer viewer) =>
         ServeAsync(context, viewer.EntitiesRefusal, ApplicationViews.Default.EntityView, query => ReadEntityAsync(query, viewer));
 
+    /// <inheritdoc cref="ActivitySurvey.Failures"/>
+    public async Task<long> CountFailuresAsync(ClusterPoll poll) =>
+        poll.HasEntities ? (await SurveysOf(poll).Activity.Value.ConfigureAwait(false)).Failures : 0;
+
     private static async Task ServeAsync<TView>(
         HttpContext context, string? refusal, JsonTypeInfo<TView> shape, Func<IQueryCollection, Task<TView>> read)
     {
@@ -50,8 +54,8 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
         }
     }
 
-    /// <summary>"type/", followed by the parameter if the query has it.</summary>
-    private static ByteString KeyOf(IQueryCollection query, string parameter)
+    /// <summary>The query's "type/", followed by the value of a parameter if there is one.</summary>
+    private static ByteString KeyOf(IQueryCollection query, string parameter, string? rest)
     {
         string type = Names.Require(query["type"], "type");
         if (!Names.IsOfApplicationType(type))
@@ -59,11 +63,13 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             throw new ViewRefusedException(StatusCodes.Status400BadRequest, "that is no name of an entity type");
         }
 
-        string? rest = query[parameter];
         return ByteString.CopyFromUtf8($"{type}/{(string.IsNullOrEmpty(rest) ? "" : Names.Require(rest, parameter))}");
     }
 
     private static Listing<TRow> Withheld<TRow>(string refusal) => new([], $"Not shown: {refusal}.");
+
+    private Surveys SurveysOf(ClusterPoll poll) =>
+        _surveys.GetOrAdd(poll, static (each, source) => new Surveys(source, each), source);
 
     private async Task<ApplicationView> ReadOverviewAsync(IQueryCollection query, Viewer viewer)
     {
@@ -73,7 +79,7 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             throw new ViewRefusedException(StatusCodes.Status404NotFound, "no node that answers hosts entities");
         }
 
-        Surveys surveys = _surveys.GetOrAdd(poll, static (each, source) => new Surveys(source, each), source);
+        Surveys surveys = SurveysOf(poll);
         Task<OwedSurvey>? reading = viewer.OutboxRefusal is null ? surveys.Owed.Value : null;
         ActivitySurvey activity = await surveys.Activity.Value.ConfigureAwait(false);
         OwedSurvey? owed = reading is null ? null : await reading.ConfigureAwait(false);
@@ -91,15 +97,23 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
             itemsRefusal is null ? owed!.ListRunning() : Withheld<RunningRow>(itemsRefusal),
             itemsRefusal is null ? owed!.ListDead() : Withheld<DeadLetterRow>(itemsRefusal),
             activity.ListConsumers(showsData: viewer.EntitiesRefusal is null),
-            viewer.EntitiesRefusal is null ? activity.ListSetAside() : []);
+            viewer.EntitiesRefusal is null ? activity.ListSetAside() : [],
+            activity.ListDeliveries(),
+            activity.ListFailedRequests());
     }
 
     private async Task<SearchView> SearchAsync(IQueryCollection query, Viewer viewer)
     {
-        ByteString prefix = KeyOf(query, "prefix");
-        ByteString after = query.ContainsKey("after") ? KeyOf(query, "after") : ByteString.Empty;
+        // An id that was copied from a log or a mail often comes with spaces.
+        ByteString prefix = KeyOf(query, "prefix", query["prefix"].ToString().Trim());
+        ByteString after = query.ContainsKey("after") ? KeyOf(query, "after", query["after"]) : ByteString.Empty;
         EntityShards shards = await FindShardsAsync().ConfigureAwait(false);
         SearchView found = await new EntityReader(shards).SearchAsync(prefix, after).ConfigureAwait(false);
+        if (found.Rows is [])
+        {
+            await RequireKnownTypeAsync(query).ConfigureAwait(false);
+        }
+
         var report = new ReadReport
         {
             Prefix = ByteString.CopyFromUtf8($"{query["type"]}/"),
@@ -112,14 +126,32 @@ internal sealed class ApplicationData(ClusterSource source, ClusterPoller poller
     private async Task<EntityView> ReadEntityAsync(IQueryCollection query, Viewer viewer)
     {
         Names.Require(query["id"], "id");
-        ByteString key = KeyOf(query, "id");
+        ByteString key = KeyOf(query, "id", query["id"]);
         if (!long.TryParse((string?)query["before"] ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out long before))
         {
             throw new ViewRefusedException(StatusCodes.Status400BadRequest, "before is the number of an event");
         }
 
         var reader = new EntityReader(await FindShardsAsync().ConfigureAwait(false));
-        return await reader.ReadAsync(key, before, viewer.OutboxRefusal).ConfigureAwait(false);
+        string? childrenFrom = query.ContainsKey("children") ? query["from"].ToString() : null;
+        EntityView entity =
+            await reader.ReadAsync(key, before, childrenFrom, viewer.OutboxRefusal).ConfigureAwait(false);
+        if (entity is { State: null, Events: [] })
+        {
+            await RequireKnownTypeAsync(query).ConfigureAwait(false);
+        }
+
+        return entity;
+    }
+
+    private async Task RequireKnownTypeAsync(IQueryCollection query)
+    {
+        string type = query["type"].ToString();
+        ClusterPoll poll = await poller.LatestAsync().ConfigureAwait(false);
+        if (await KnownTypes.IsUnknownAsync(source, poll, type).ConfigureAwait(false))
+        {
+            throw new ViewRefusedException(StatusCodes.Status404NotFound, $"no node knows the entity type '{type}'");
+        }
     }
 
     private async Task<EntityShards> FindShardsAsync() =>

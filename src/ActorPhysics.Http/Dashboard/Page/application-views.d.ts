@@ -15,7 +15,11 @@ interface ApplicationView {
   deadLetters: Listing<DeadLetterRow>;
   consumers: ConsumerRow[];
   setAside: SetAsideRow[];
+  deliveries: DeliveryRow[];
+  failedRequests: CauseRow[];
 }
+interface DeliveryRow { destination: string; done: number; refused: number; postponed: number; failures: CauseRow[] }
+interface CauseRow { cause: string; count: number; idleSeconds: number }
 interface CallFigures {
   done: number;
   refused: number;
@@ -28,7 +32,15 @@ interface CallFigures {
 interface CallSummary { rate: number; figures: CallFigures }
 interface RequestRow { type: string; request: string; summary: CallSummary; calls: number[] }
 interface BusyRow { entity: EntityName; calls: number }
-interface RunningRow { owner: EntityName; destination: string; request: string; node: string; attempt: number; ageSeconds: number }
+interface RunningRow {
+  owner: EntityName;
+  destination: string;
+  request: string;
+  node: string;
+  isNodeSilent: boolean;
+  attempt: number;
+  ageSeconds: number;
+}
 interface DeadLetterRow { id: string; owner: EntityName | null; queue: string; attempts: number; givenUpAtMs: number; reason: string }
 interface SetAsideRow { entity: EntityName; description: string }
 
@@ -49,14 +61,23 @@ interface ReportView { steps: Listing<StepRow>; processes: Listing<WaitingRow>; 
 interface StepRow { step: string; count: number; hasMore: boolean }
 interface WaitingRow { entity: EntityName; step: string; sinceMs: number }
 interface FailingRow { entity: EntityName; reason: string; attempts: number; sinceMs: number; isGivenUp: boolean }
-interface FoundRow { entity: EntityName; preview: string; stateBytes: number; changedAtMs: number }
+interface FoundRow {
+  entity: EntityName;
+  step: StepView | null;
+  preview: string;
+  stateBytes: number;
+  changedAtMs: number;
+}
+interface StepView { name: string; sinceMs: number; overdueAtMs: number | null; hasEnded: boolean }
+interface ChildrenView { rows: ChildRow[]; hasMore: boolean; next: string | null }
+interface ChildRow { entity: EntityName; step: StepView | null; absence: string | null }
 
 interface EntityView {
   group: string;
   state: StateView | null;
   isPaused: boolean;
   parent: EntityName | null;
-  children: Listing<EntityName>;
+  children: ChildrenView;
   timers: Listing<TimerView>;
   pending: Listing<PendingRow>;
   running: Listing<RunningRow>;
@@ -64,7 +85,14 @@ interface EntityView {
   events: EventView[];
   hasOlderEvents: boolean;
 }
-interface StateView { json: string; version: string; bytes: number; changedAtMs: number; collections: CollectionSize[] }
+interface StateView {
+  step: StepView | null;
+  json: string;
+  version: string;
+  bytes: number;
+  changedAtMs: number;
+  collections: CollectionSize[];
+}
 interface CollectionSize { name: string; isList: boolean; count: number }
 interface TimerView { name: string; request: string; dueAtMs: number; periodMs: number; cron: string | null; isFired: boolean; isDead: boolean }
 interface PendingRow {

@@ -10,6 +10,7 @@ interface ClusterView {
   consumers: ConsumerLag[];
   archive: ArchiveRow | null;
   rewinds: RewindsRow | null;
+  recentFailures: number;
 }
 interface RewindsRow { open: number; frozen: number }
 interface ArchiveRow { restorePoint: string | null; isFailing: boolean }
@@ -17,6 +18,7 @@ interface ConsumerLag { space: string; stream: string; consumer: string; events:
 interface EntityCounts { type: string; entities: number; timers: number; overdueTimers: number }
 interface NodeRow {
   name: string;
+  configuredName: string;
   address: string;
   software: string | null;
   application: string | null;
