@@ -264,7 +264,9 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
 
     bool ITransactionalStateMachine.PassesLaterLocks(ReadOnlySpan<byte> query) => !TryGetQueryKey(query, out _);
 
-    /// <summary>Earlier versions voted by a trial, in which one command's expiries could change another's verdict.</summary>
+    /// <summary>
+    /// Earlier versions voted by a trial, in which one command's expiries could change another's verdict.
+    /// </summary>
     byte[]? ITransactionalStateMachine.ForeseeResult(in ApplyContext context, ReadOnlySpan<byte> command) =>
         context.MachineVersion >= EntityVersions.Release07
         && EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit

@@ -63,7 +63,8 @@ internal sealed class TransactionLane(EntityCaller caller)
         while (PeekSeats() is { Length: > 0 } seats)
         {
             var round = new TransactionRound(caller);
-            IEnumerable<ByteString> keys = seats.SelectMany(seat => seat.Keys).Concat(_lastShared.Where(HotKeys.Contains));
+            IEnumerable<ByteString> keys =
+                seats.SelectMany(seat => seat.Keys).Concat(_lastShared.Where(HotKeys.Contains));
             await round.LoadAsync(keys, new TimeLimit(caller.Clock, ShardTime)).ConfigureAwait(false);
             foreach (Seat seat in seats.Where(seat => !round.HasHold(seat.HotKey)))
             {

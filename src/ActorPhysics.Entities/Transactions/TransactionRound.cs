@@ -30,7 +30,9 @@ internal sealed class TransactionRound(EntityCaller caller)
     /// <summary>The entities that more than one of its transactions have changed.</summary>
     public IEnumerable<ByteString> SharedKeys => _writers.Where(each => each.Value > 1).Select(each => each.Key);
 
-    /// <summary>An entity that cannot be read is left to the transactions, which then meet the failure themselves.</summary>
+    /// <summary>
+    /// An entity that cannot be read is left to the transactions, which then meet the failure themselves.
+    /// </summary>
     public async Task LoadAsync(IEnumerable<ByteString> keys, TimeLimit limit)
     {
         _held.AddRange(keys.Distinct().OrderBy(key => key.ToStringUtf8(), StringComparer.Ordinal)

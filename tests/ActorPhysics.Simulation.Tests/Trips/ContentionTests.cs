@@ -19,7 +19,8 @@ public sealed class ContentionTests
         TransactionPlots.Play(world =>
         {
             var random = new Random(1);
-            Task[] callers = [.. Enumerable.Range(0, clients).Select(each => world.Begin(() => RunAsync(each), each % 3))];
+            Task[] callers =
+                [.. Enumerable.Range(0, clients).Select(each => world.Begin(() => RunAsync(each), each % 3))];
             world.Stage.Pass(TimeSpan.FromSeconds(6));
             Assert.DoesNotContain(callers, caller => caller.IsCompleted);
 

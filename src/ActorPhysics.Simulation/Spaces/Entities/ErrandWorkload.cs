@@ -46,7 +46,8 @@ internal sealed class ErrandWorkload(SpaceRun run, SeededRandom random) : Entity
     protected override Task RoundAsync(EntityClient client) => Random.Below(20) switch
     {
         < 5 when _errandCount < MaxErrands => BeginAsync(client, $"e{_errandCount++}"),
-        5 when _jobCount < MaxJobs && _begun.Count > 1 => StartJobAsync(client, new Stamp($"j{_jobCount++}", Random.OneIn(2))),
+        5 when _jobCount < MaxJobs && _begun.Count > 1 =>
+            StartJobAsync(client, new Stamp($"j{_jobCount++}", Random.OneIn(2))),
         _ => client.Get<Errand>($"e{Random.Below(_errandCount + 1)}").AskAsync(Random.OneIn(2) ? new Nudge() : new Interrupt()),
     };
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using ActorPhysics.Client;
 using ActorPhysics.Entities;
 using ActorPhysics.Testing;
 
@@ -48,6 +49,7 @@ public sealed class MetricTests
         var overtaken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Task transaction = entities.TransactAsync(async each =>
         {
+            each.Name = type;
             await each.Get<Customer>("a").AskAsync(new Note(From: 0, Count: 0, NumberedLines: 1));
             loaded.TrySetResult();
             await overtaken.Task;
@@ -56,11 +58,18 @@ public sealed class MetricTests
         await customer.AskAsync(new Rename("Anne"));
         overtaken.SetResult();
         await transaction;
+        await Assert.ThrowsAsync<RequestTimedOutException>(() => entities.WithTimeout(TimeSpan.FromSeconds(1))
+            .TransactAsync(each =>
+            {
+                each.Name = type;
+                return new TaskCompletionSource().Task;
+            }));
 
         string[] expected =
         [
             "call $unknown client failed", "call Note transaction done", "call Rename client done", "call Rename client refused",
-            "call Reveal client failed", "conflicts $transaction", "state Rename",
+            "call Reveal client failed", "conflicts $transaction", "state Rename", "transaction done",
+            "transaction failed",
         ];
         Assert.Equal(expected, measured.Select(each => each.Series).Distinct().Order(StringComparer.Ordinal));
         Assert.All(measured.Where(each => each.Series == "state Rename"), each => Assert.InRange(each.Value, 3000, 3200));
