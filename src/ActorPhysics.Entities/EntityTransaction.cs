@@ -121,7 +121,7 @@ public sealed class EntityTransaction
     {
         foreach (EntityCopy copy in earlier)
         {
-            _copies[copy.Key.ToStringUtf8()] = new EntityCopy(copy.Key) ;
+            _copies[copy.Key.ToStringUtf8()] = new EntityCopy(copy.Key);
         }
 
         return Holds.TakeAsync(

@@ -1,4 +1,3 @@
-using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;

@@ -1,8 +1,6 @@
 using ActorPhysics.Client;
-using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Context;
-using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Moments;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Serialization.Stored;

@@ -1,4 +1,3 @@
-using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;

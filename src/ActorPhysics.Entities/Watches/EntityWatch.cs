@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Runtime.CompilerServices;
-using ActorPhysics.Client;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;

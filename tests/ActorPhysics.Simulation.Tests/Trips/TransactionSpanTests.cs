@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using ActorPhysics.Entities;
 
 namespace ActorPhysics.Simulation.Tests.Trips;
 

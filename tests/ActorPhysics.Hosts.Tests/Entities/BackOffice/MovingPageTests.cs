@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Buffers.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Entities;
-using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Moments;
 using ActorPhysics.Hosts.Tests.Entities.Shop;
 using ActorPhysics.Testing;
