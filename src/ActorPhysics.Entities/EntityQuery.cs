@@ -82,7 +82,8 @@ public sealed class EntityQuery<TState>
     /// <summary>Yields each match once with its id, in the query's order. The client's timeout applies to each batch, not to the whole.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
     public IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync(CancellationToken cancellation = default) =>
-        FindScanOrder() is { } order ? ReadSortedAsync(order, cancellation)
+        FindScanOrder() is { } order
+            ? ReadSortedAsync(order, cancellation)
             : NewReader(Plan()).ReadAllAsync(cancellation);
 
     /// <summary>Returns the first match with its id, in the query's order; null if there is none.</summary>
@@ -127,11 +128,13 @@ public sealed class EntityQuery<TState>
     /// <summary>Reads all matches and adds up a value of each. The sum of none is zero.</summary>
     /// <exception cref="OverflowException">The sum does not fit its type.</exception>
     public async Task<T> SumAsync<T>(Func<TState, T> value, CancellationToken cancellation = default)
-        where T : INumberBase<T> =>
-        await FoldValuesAsync(
-            "sum", value, all =>
-                all.AggregateAsync(T.Zero, (sum, next) => checked(sum + next), cancellation), cancellation)
-            .ConfigureAwait(false);
+        where T : INumberBase<T>
+    {
+        return await FoldValuesAsync("sum", value, AddAsync, cancellation).ConfigureAwait(false);
+
+        ValueTask<T> AddAsync(IAsyncEnumerable<T> all) =>
+            all.AggregateAsync(T.Zero, static (sum, next) => checked(sum + next), cancellation);
+    }
 
     /// <summary>Reads all matches and returns their least value, as LINQ does: it skips nulls, and returns null if there is no value.</summary>
     /// <exception cref="InvalidOperationException">Nothing matches, and <typeparamref name="T"/> cannot be null.</exception>
@@ -179,8 +182,8 @@ public sealed class EntityQuery<TState>
     /// <summary>Null unless the query is a scan in an order that no index has.</summary>
     private ScanOrder? FindScanOrder() =>
         _scan is not null && _order is not null && NewPlanner().TryPlan(_filter) is null
-        ? new ScanOrder(_states.Type, _order, _isDescending)
-        : null;
+            ? new ScanOrder(_states.Type, _order, _isDescending)
+            : null;
 
     private async IAsyncEnumerable<KeyValuePair<string, TState>> ReadSortedAsync(
         ScanOrder order, [EnumeratorCancellation] CancellationToken cancellation)

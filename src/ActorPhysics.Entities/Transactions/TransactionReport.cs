@@ -55,7 +55,9 @@ internal sealed class TransactionReport(EntityCaller caller) : IDisposable
             ? $" It was waiting for '{copy.Key.ToStringUtf8()}'."
             : "";
         string changed = _changed is null ? "" : $" Other calls have changed '{_changed.ToStringUtf8()}'.";
-        return $"{timeout.TrimEnd()} This was attempt {_attempts} of '{Name}'.{awaited}{changed}{_holder}";
+        return _attempts == 0
+            ? timeout
+            : $"{timeout.TrimEnd()} This was attempt {_attempts} of '{Name}'.{awaited}{changed}{_holder}";
     }
 
     /// <param name="fault">Null if it has committed.</param>
