@@ -66,7 +66,7 @@ internal sealed class EntityRepairCommands(ClusterAccess access)
         };
         var again = new Option<bool>("--again")
         {
-            Description = "Put the entities back although they await the release of the same put-back.",
+            Description = "Put the entities back although they await the release of a put-back.",
         };
         var command = new Command("import", Description)
         {

@@ -1,6 +1,7 @@
 using ActorPhysics.Client.Control;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.FailureModels;
+using ActorPhysics.Core.Space;
 using ActorPhysics.Protocol.ControlPlane;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
@@ -38,7 +39,7 @@ internal sealed class RewindSurvey(ActorPhysicsClient client, CancellationToken 
     /// <summary>Null if keys may have moved meanwhile.</summary>
     private async Task<SortedDictionary<GroupId, WaitingPage>?> TryReadAsync(bool withItems)
     {
-        SortedSet<GroupId> groups = await FindGroupsAsync().ConfigureAwait(false);
+        (SortedSet<GroupId> groups, List<ShardMapVersion> maps) = await FindGroupsAsync().ConfigureAwait(false);
         SortedDictionary<GroupId, WaitingPage> pages = [];
         foreach (GroupId[] some in groups.Chunk(16))
         {
@@ -50,11 +51,10 @@ internal sealed class RewindSurvey(ActorPhysicsClient client, CancellationToken 
             }
         }
 
-        bool mayWait = pages.Values.Any(static page => page.Rewinds.Count + page.Items.Count + page.Frozen > 0);
-        return (mayWait && pages.Values.Any(static page => page.IsMoving))
-            || !groups.SetEquals(await FindGroupsAsync().ConfigureAwait(false))
-            ? null
-            : pages;
+        // Keys that move take their work and the mark of its rewind along, so no group may show either meanwhile.
+        (SortedSet<GroupId> Groups, List<ShardMapVersion> Maps) later = await FindGroupsAsync().ConfigureAwait(false);
+        bool haveStayed = groups.SetEquals(later.Groups) && maps.SequenceEqual(later.Maps);
+        return haveStayed && !pages.Values.Any(static page => page.IsMoving) ? pages : null;
     }
 
     private async Task<WaitingPage> ReadGroupAsync(GroupId group, bool withItems)
@@ -78,10 +78,11 @@ internal sealed class RewindSurvey(ActorPhysicsClient client, CancellationToken 
             ResponseOutcome.Refused, $"A node of release 0.6.0 leads {group}. Finish the upgrade first.");
 
     /// <summary>Only the config group knows of a shard whose nodes are all down, or have yet to import it.</summary>
-    private async Task<SortedSet<GroupId>> FindGroupsAsync()
+    private async Task<(SortedSet<GroupId> Groups, List<ShardMapVersion> Maps)> FindGroupsAsync()
     {
         IEnumerable<NodeReport> reports = await client.StatusAsync(cancellation: cancellation).ConfigureAwait(false);
         SortedSet<GroupId> groups = [.. OutboxClient.GroupsIn(reports)];
+        List<ShardMapVersion> maps = [];
         NodeStatus[] nodes = [.. reports.Select(static report => report.Status).OfType<NodeStatus>()];
         if (Array.Exists(nodes, node => groups.Any(group => group == node.ConfigGroup)))
         {
@@ -92,6 +93,7 @@ internal sealed class RewindSurvey(ActorPhysicsClient client, CancellationToken 
                     && await control.DescribeAsync(space.Settings.Name, cancellation).ConfigureAwait(false) is { } view)
                 {
                     groups.UnionWith(view.Map.Shards.Select(static shard => shard.Group));
+                    maps.Add(view.Map.Version);
                 }
             }
         }
@@ -99,6 +101,6 @@ internal sealed class RewindSurvey(ActorPhysicsClient client, CancellationToken 
         groups.ExceptWith(nodes.SelectMany(static node => node.Groups)
             .Where(static group => group.Configuration?.FailureModel is Byzantine)
             .Select(static group => group.Group));
-        return groups;
+        return (groups, maps);
     }
 }

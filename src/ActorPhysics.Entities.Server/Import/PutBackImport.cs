@@ -38,7 +38,7 @@ internal sealed class PutBackImport(
     private readonly List<ByteString> _members = [];
     private ulong _asOf;
 
-    /// <summary>Whether it replaces the entities although they await the release of the same put-back.</summary>
+    /// <summary>Whether it replaces the entities although they await the release of a put-back.</summary>
     public bool Repeats { get; init; }
 
     /// <summary>Returns whether every line was put back.</summary>
@@ -52,9 +52,22 @@ internal sealed class PutBackImport(
             _asOf = line.AsOf;
         }
 
-        if (trial.Bad == 0 && !Repeats && await FindEarlierRunAsync(cancellation).ConfigureAwait(false) is { } earlier)
+        PutBackStatus[] statuses = trial.Bad == 0 ? await ReadStatusesAsync(cancellation).ConfigureAwait(false) : [];
+        if (await TryFinishAsync(statuses, cancellation).ConfigureAwait(false))
         {
-            return await FinishAsync(earlier, cancellation).ConfigureAwait(false);
+            return true;
+        }
+
+        // Whatever its file was, an earlier import may be what the operator means to finish.
+        int running = statuses.Count(static each => each is { Digest: not 0, IsOpen: true, IsFrozen: false });
+        if (running > 0 && !Repeats)
+        {
+            return End(
+                $"Nothing was changed. An earlier import has put back {running} of these entities, and they have been "
+                + "taking calls since. To undo those calls too, pass --again. To finish that import, repeat its "
+                + "command "
+                + "with its file.",
+                isWhole: false);
         }
 
         await TryAsync(trial, cancellation).ConfigureAwait(false);
@@ -120,46 +133,50 @@ internal sealed class PutBackImport(
         Concurrently.ForEachAsync(
             keys, StepsAtOnce, key => FrozenEntities.ThawAsync(repairer.Caller, key, import, cancellation));
 
-    /// <summary>
-    /// The id of a run of the same import that has replaced all entities and is not released; null if there is none.
-    /// Its entities may have taken calls since, which a second replacement would undo.
-    /// </summary>
-    private async Task<ulong?> FindEarlierRunAsync(CancellationToken cancellation)
+    /// <summary>It leaves out the entities that have been erased since, and so are not put back.</summary>
+    private async Task<PutBackStatus[]> ReadStatusesAsync(CancellationToken cancellation)
     {
         ConcurrentQueue<PutBackStatus> found = [];
-        bool isWhole = true;
-        await Concurrently.ForEachAsync(_inFile.TakeWhile(_ => isWhole), StepsAtOnce, async line =>
+        await Concurrently.ForEachAsync(_inFile, StepsAtOnce, async line =>
         {
             PutBackStatus status = await _frozen.ReadStatusAsync(line.Key, cancellation).ConfigureAwait(false);
-            if (status.Digest == _frozen.Digest)
+            if (status.Digest == _frozen.Digest || repairer.RestoresErased || status.Erasure <= line.Value)
             {
                 found.Enqueue(status);
             }
-            else if (repairer.RestoresErased || status.Erasure <= line.Value)
-            {
-                isWhole = false;
-            }
         }).ConfigureAwait(false);
-
-        return isWhole && found.Any(static each => each.IsOpen)
-            && found.Select(static each => each.Holder).Distinct().ToArray() is [var only]
-            ? only
-            : null;
+        return [.. found];
     }
 
-    private async Task<bool> FinishAsync(ulong earlier, CancellationToken cancellation)
+    /// <summary>
+    /// Only thaws, if a run of the same import has replaced all entities and is not released. They may have taken calls
+    /// since, which a second replacement would undo.
+    /// </summary>
+    private async Task<bool> TryFinishAsync(PutBackStatus[] statuses, CancellationToken cancellation)
     {
+        if (!Array.Exists(statuses, static each => each.IsOpen)
+            || !Array.TrueForAll(statuses, each => each.Digest == _frozen.Digest && each.Holder == statuses[0].Holder))
+        {
+            return false;
+        }
+
+        ulong earlier = statuses[0].Holder;
+        List<EntityRow> others = await FindOthersAsync(cancellation).ConfigureAwait(false);
+        ByteString[] newer = [.. others.Where(row => row.FrozenBy == earlier).Select(static row => row.Key)];
+        if (Repeats && newer is [] && !Array.Exists(statuses, static each => each.IsFrozen))
+        {
+            return false;
+        }
+
         if (!repairer.IsDryRun)
         {
-            List<EntityRow> others = await FindOthersAsync(cancellation).ConfigureAwait(false);
-            IEnumerable<ByteString> newer = others.Where(row => row.FrozenBy == earlier).Select(static row => row.Key);
             await ThawAsync(_inFile.Keys.Concat(newer), earlier, cancellation).ConfigureAwait(false);
         }
 
         string rest = repairer.IsDryRun ? "would only thaw them" : "has only thawed them";
         return End(
             $"An earlier run has put these entities back, so this one {rest}. To undo what has happened since, "
-            + $"pass --again.{Environment.NewLine}{HowToRelease}",
+            + $"run it with --again.{Environment.NewLine}{HowToRelease}",
             isWhole: true);
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Collections.Immutable;
 using System.IO.Hashing;
 using System.Reflection;
 using System.Text;
@@ -49,10 +50,11 @@ internal sealed class ScanOrder
         ByteString after = string.IsNullOrEmpty(page) ? ByteString.Empty : PositionIn(page);
         var first = new SortedList<ByteString, KeyValuePair<string, TState>>(EntityScan.KeyOrder);
         bool hasMore = false;
+        ImmutableHashSet<UInt128>.Builder met = MetEntities.Before(page);
         await foreach (KeyValuePair<string, TState> match in matches.ConfigureAwait(false))
         {
             ByteString position = PositionOf(match.Key, match.Value);
-            if (EntityScan.KeyOrder.Compare(position, after) > 0)
+            if (EntityScan.KeyOrder.Compare(position, after) > 0 && !met.Contains(HashOf(match.Key)))
             {
                 first[position] = match;
             }
@@ -64,14 +66,22 @@ internal sealed class ScanOrder
             }
         }
 
+        string? next = hasMore ? Base64Url.EncodeToString([.. _mark, .. first.GetKeyAtIndex(limit - 1).Span]) : null;
+        if (next is not null)
+        {
+            met.UnionWith(first.Values.Select(match => HashOf(match.Key)));
+            MetEntities.Attach(next, met);
+        }
+
         return new EntityPage<TState>(
-            new OrderedDictionary<string, TState>(first.Values, StringComparer.Ordinal),
-            hasMore ? Base64Url.EncodeToString([.. _mark, .. first.GetKeyAtIndex(limit - 1).Span]) : null);
+            new OrderedDictionary<string, TState>(first.Values, StringComparer.Ordinal), next);
     }
 
     public IAsyncEnumerable<KeyValuePair<string, TState>> Sort<TState>(
         IAsyncEnumerable<KeyValuePair<string, TState>> matches)
         where TState : class => matches.OrderBy(match => PositionOf(match.Key, match.Value), EntityScan.KeyOrder);
+
+    private UInt128 HashOf(string id) => MetEntities.HashOf(_type.KeyOf(id));
 
     private ByteString PositionOf(string id, object state)
     {

@@ -71,6 +71,9 @@ public sealed class SnapshotTests
 
         List<KeyValuePair<string, PurseState>> all = world.Await(() => query.ReadAllAsync().ToListAsync().AsTask());
         EntityPage<PurseState> first = world.Await(() => query.ReadAsync(limit: 1));
+
+        // It moves ahead of the reader, and does not come again.
+        world.Add(all[0].Key, -25);
         EntityPage<PurseState> rest = world.Await(() => query.ReadAsync(first.Next, limit: 4));
 
         Assert.Equal(coins.OrderDescending(), all.Select(each => each.Value.Coins));

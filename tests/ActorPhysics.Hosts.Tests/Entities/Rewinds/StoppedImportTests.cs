@@ -72,11 +72,34 @@ public sealed class StoppedImportTests(Markets markets)
         await market.AskAsync("a", new Deposit(777));
 
         Assert.Contains("An earlier run has put these entities back", await market.PutBackAsync(lines));
+        Assert.Equal(1, (await market.ImportAsync([lines[1], lines[0]], "--force")).ExitCode);
         Assert.Equal("877 100", await market.CentsAsync("ab"));
 
         await market.PutBackAsync(lines, "--again");
         await market.ReleaseAsync();
         Assert.Equal("100 100", await market.CentsAsync("ab"));
+    }
+
+    [Fact]
+    public async Task An_import_that_has_stopped_while_it_thawed_is_only_finished_also_with_again()
+    {
+        Market market = await markets.OpenAsync();
+        await market.FillAsync("ab");
+        JsonObject[] lines = await market.ExportAsync(await market.BackUpAsync(), "ab");
+        await using FileStream stream = File.OpenRead(await market.WriteAsync(lines));
+        var file = new ImportFile(stream);
+        EntityLine[] read = [.. file.GoodLines.Select(each => each.Line)];
+        var repairer = new EntityRepairer(await market.Cluster.ConnectAsync(), new Repair(), ignoresVersions: true);
+        var frozen = new FrozenEntities(repairer.Caller, file.DigestWith("False "));
+        await Task.WhenAll(read.Select(line => frozen.FreezeAsync(line.Key, CancellationToken.None)));
+        await Task.WhenAll(read.Select(line => repairer.Replacing(frozen).RepairAsync(line, CancellationToken.None)));
+        await FrozenEntities.ThawAsync(repairer.Caller, read[0].Key, frozen.Id, CancellationToken.None);
+        await market.AskAsync("a", new Deposit(777));
+
+        Assert.Contains("has only thawed them", await market.PutBackAsync(lines, "--again"));
+
+        await market.ReleaseAsync();
+        Assert.Equal("877 100", await market.CentsAsync("ab"));
     }
 
     /// <summary>No signal can be timed to fall between two replacements, so this takes the steps itself.</summary>
