@@ -113,7 +113,7 @@ public sealed class LateWorkTests
         await town.KeepAsync("anna", Place.Deletion, "");
         await town.Cluster.SucceedsAsync("entities", "import", later, "--force");
         Assert.Equal("anonymous", await town.NameOfAsync("anna"));
-        await town.Cluster.SucceedsAsync("entities", "import", former, "--force", "--with-erased");
+        await town.Cluster.SucceedsAsync("entities", "import", former, "--force", "--with-erased", "--again");
         Assert.Equal("Anna", await town.NameOfAsync("anna"));
     }
 
