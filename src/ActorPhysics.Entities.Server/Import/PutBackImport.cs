@@ -65,8 +65,7 @@ internal sealed class PutBackImport(
             return End(
                 $"Nothing was changed. An earlier import has put back {running} of these entities, and they have been "
                 + "taking calls since. To undo those calls too, pass --again. To finish that import, repeat its "
-                + "command "
-                + "with its file.",
+                + "command with its file.",
                 isWhole: false);
         }
 

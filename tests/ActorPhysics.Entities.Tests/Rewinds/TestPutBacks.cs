@@ -21,7 +21,8 @@ internal static class TestPutBacks
         {
             ByteString key = ByteString.CopyFromUtf8(entity);
             ReplicatedState state = shard.State;
-            var context = new ApplyContext(state.Applied, default, state.Time) { MachineVersion = state.MachineVersion };
+            int version = state.MachineVersion;
+            var context = new ApplyContext(state.Applied, default, state.Time) { MachineVersion = version };
             return new OwnedContents(shard.Machine.Tables, context, key).Read(key)
                 ?? new BackupEntity(new EntityRow { Key = key }, EntityContents.None);
         }

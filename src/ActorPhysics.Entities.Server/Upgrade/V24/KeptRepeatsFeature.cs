@@ -11,8 +11,9 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
-/// Keeps for a day the messages that a put-back has repeated, so that a receiver which is put back later can get them again. A key has the sender,
-/// the receiver and the clock of the delivery. The row with the clock 0 stands for the repeats that are pending. See docs/design/rewinds.md.
+/// Keeps for a day the messages that a put-back has repeated, so that a receiver which is put back later can get them
+/// again. A key has the sender, the receiver and the clock of the delivery. The row with the clock 0 stands for the
+/// repeats that are pending. See docs/design/rewinds.md.
 /// </summary>
 internal sealed class KeptRepeatsFeature : Feature
 {

@@ -10,7 +10,10 @@ using ActorPhysics.Wire.Protos.Entities;
 
 namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
-/// <summary>Takes the pages of a put-back that is too large for one commit, and counts each entity's put-backs. See docs/design/rewinds.md.</summary>
+/// <summary>
+/// Takes the pages of a put-back that is too large for one commit, and counts each entity's put-backs. See
+/// docs/design/rewinds.md.
+/// </summary>
 internal sealed class PutBacksFeature : Feature
 {
     /// <summary>Below this, a receipt's number counts the requeues of its message.</summary>

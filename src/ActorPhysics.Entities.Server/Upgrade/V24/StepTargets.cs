@@ -6,8 +6,9 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
-/// The children that a process has started, and the entities that a child has reached. An import needs both for the children that its backup
-/// lacks, so the rows outlast a put-back and a deletion. Invariant: a shard before version 24 stores none. See docs/design/rewinds.md.
+/// The children that a process has started, and the entities that a child has reached. An import needs both for the
+/// children that its backup lacks, so the rows outlast a put-back and a deletion. Invariant: a shard before version 24
+/// stores none. See docs/design/rewinds.md.
 /// </summary>
 internal static class StepTargets
 {

@@ -11,8 +11,9 @@ using Google.Protobuf;
 namespace ActorPhysics.Entities.Server.Upgrade.V24;
 
 /// <summary>
-/// Keeps the undone answers and messages of handlers among the dead letters, since the repeated work may not make them again.
-/// Invariants: a repeat removes the letter, and an undone request has a note until it is repeated or ends. See docs/design/rewinds.md.
+/// Keeps the undone answers and messages of handlers among the dead letters, since the repeated work may not make them
+/// again. Invariants: a repeat removes the letter, and an undone request has a note until it is repeated or ends. See
+/// docs/design/rewinds.md.
 /// </summary>
 internal static class UndoneMessages
 {
