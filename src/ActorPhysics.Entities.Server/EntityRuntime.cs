@@ -44,6 +44,7 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
     private readonly ConsumerReports _consumers;
     private readonly AbsentConsumers _absent;
     private readonly RecentEnds _failedRequests;
+    private readonly LargePartitions _partitions;
 
     /// <param name="client">Delivers timers, messages and answers.</param>
     /// <param name="runHandlers">Runs user code later, off the loop. It may block.</param>
@@ -80,6 +81,8 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         Log = new HandlerLog(node);
         PlanCacheExpiry();
         new StateSweep(node, this).Start();
+        _partitions = new LargePartitions(node, this);
+        _partitions.Start();
         Schedules = [.. Types.Schedules.Select(each => new ScheduleDeclaration(node, this, each.Key, each.Value.Times))];
         Array.ForEach(Schedules, schedule => schedule.Start());
         Build = ApplicationBuild.Describe(Types.All.Select(type => type.Class.Assembly));
@@ -189,6 +192,7 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
     public IEnumerable<NodeProblem> FindStalls(bool showsData) =>
         _consumers.FindProblems(showsData).Concat(_absent.Problems)
             .Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData))
+            .Concat(_partitions.FindProblems(showsData))
             .Concat(Names.FindProblems().Select(problem => new NodeProblem(problem, BlocksReadiness: true)));
 
     /// <summary>Random, so that no version comes back after a deletion or a restore. Callable on any loop.</summary>

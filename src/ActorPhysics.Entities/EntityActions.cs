@@ -1,3 +1,5 @@
+using ActorPhysics.Entities.Types;
+
 namespace ActorPhysics.Entities;
 
 /// <summary>
@@ -6,6 +8,34 @@ namespace ActorPhysics.Entities;
 /// </summary>
 public static class EntityActions
 {
+    /// <summary>
+    /// Returns a handle whose calls are part of this handler's call: all their changes commit together, or none does.
+    /// See docs/guide/entities-partitions.md.
+    /// </summary>
+    public static EntityRef Get<TEntity>(this Entity caller, string id)
+        where TEntity : Entity
+    {
+        ArgumentNullException.ThrowIfNull(caller);
+        HandlerContext context = caller.Context;
+        EntityTransaction transaction = caller.CurrentRun!.OpenTransaction();
+        context.RequireReach(context.Type.Types.Require(typeof(TEntity)), id);
+        return transaction.Get<TEntity>(id);
+    }
+
+    /// <summary>
+    /// Returns the states of a type, for gets and for queries of a partition. What they read stays true until this
+    /// handler's call has committed.
+    /// </summary>
+    /// <param name="type">The registered name. Needed only if several entity types have this state.</param>
+    public static EntityStates<TState> States<TState>(this Entity reader, string? type = null)
+        where TState : class
+    {
+        ArgumentNullException.ThrowIfNull(reader);
+        HandlerContext context = reader.Context;
+        reader.CurrentRun!.OpenTransaction();
+        return context.Entities!.States<TState>(type);
+    }
+
     /// <summary>
     /// Sends a request to another entity once this call is committed. Its reply, refusal or time-out comes back as one
     /// <see cref="Answer{TRequest, TReply}"/>. See docs/guide/entities-asking.md.

@@ -3,6 +3,8 @@ using System.Linq.Expressions;
 using System.Numerics;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Entities.Context;
+using ActorPhysics.Entities.Moments;
 using ActorPhysics.Entities.Queries;
 
 namespace ActorPhysics.Entities;
@@ -11,6 +13,8 @@ namespace ActorPhysics.Entities;
 public sealed class EntityQuery<TState>
     where TState : class
 {
+    private const int ShortResult = 1000;
+
     private readonly EntityStates<TState> _states;
     private readonly Filter _filter;
     private readonly ScanSettings<TState>? _scan;
@@ -58,7 +62,10 @@ public sealed class EntityQuery<TState>
     public EntityQuery<TState> OrderByDescending(Expression<Func<TState, object?>> member) =>
         new(_states, _filter, _scan, MemberOf(member), isDescending: true);
 
-    /// <summary>Reads one page, in the query's order. It has every change that was acknowledged before it was asked for.</summary>
+    /// <summary>
+    /// Reads one page, in the query's order. It has every change that was acknowledged before it was asked for, and
+    /// shows each transaction whole or not at all.
+    /// </summary>
     /// <param name="page">
     /// Null for the first page, then <see cref="EntityPage{TState}.Next"/>. With that very string, no entity of an earlier page comes again. With a
     /// copy of it, one can that has moved ahead in the query's order.
@@ -75,28 +82,48 @@ public sealed class EntityQuery<TState>
                 .ConfigureAwait(false);
         }
 
-        QueryUnion union = string.IsNullOrEmpty(page) ? Plan() : NewPlanner().Resume(_filter, page);
-        return await NewReader(union).ReadPageAsync(page, limit, cancellation).ConfigureAwait(false);
+        return await _states.AtOneMomentAsync(
+            isPage: true, states => In(states).ReadPageAsync(page, limit, cancellation), cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Yields each match once with its id, in the query's order. The client's timeout applies to each batch, not to the whole.</summary>
+    /// <summary>
+    /// Yields each match of one moment with its id, in the query's order. The client's timeout applies to each batch,
+    /// not to the whole.
+    /// </summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
-    public IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync(CancellationToken cancellation = default) =>
-        FindScanOrder() is { } order
-            ? ReadSortedAsync(order, cancellation)
-            : NewReader(Plan()).ReadAllAsync(cancellation);
+    /// <exception cref="EntityException">
+    /// <see cref="EntityFailure.Cliff"/>: the shards have lost the moment, and the results have changed since.
+    /// </exception>
+    public IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync(CancellationToken cancellation = default)
+    {
+        ScanOrder? order = FindScanOrder();
+        if (order is null && ReadGate.RunningTransaction is null)
+        {
+            QueryUnion union = Plan();
+            return _states.View is null
+                ? StreamAsync(union, _states.NewGate(), cancellation)
+                : NewReader(union).ReadAllAsync(cancellation);
+        }
+
+        return ReadWholeAsync(order, cancellation);
+    }
 
     /// <summary>Returns the first match with its id, in the query's order; null if there is none.</summary>
     /// <exception cref="ArgumentException">No index fits. The message names the one to add.</exception>
-    public async Task<KeyValuePair<string, TState>?> FirstOrDefaultAsync(CancellationToken cancellation = default)
+    public Task<KeyValuePair<string, TState>?> FirstOrDefaultAsync(CancellationToken cancellation = default)
     {
-        EntityPage<TState> page = await ReadAsync(limit: 1, cancellation: cancellation).ConfigureAwait(false);
-        while (page is { Items.Count: 0, Next: { } next })
-        {
-            page = await ReadAsync(next, limit: 1, cancellation).ConfigureAwait(false);
-        }
+        return _states.AtOneMomentAsync(isPage: true, states => FindAsync(In(states)), cancellation);
 
-        return page.Items.Count == 0 ? null : page.Items.First();
+        async Task<KeyValuePair<string, TState>?> FindAsync(EntityQuery<TState> query)
+        {
+            EntityPage<TState> page = await query.ReadAsync(limit: 1, cancellation: cancellation).ConfigureAwait(false);
+            while (page is { Items.Count: 0, Next: { } next })
+            {
+                page = await query.ReadAsync(next, limit: 1, cancellation).ConfigureAwait(false);
+            }
+
+            return page.Items.Count == 0 ? null : page.Items.First();
+        }
     }
 
     /// <summary>Counts the matches, at a cost that follows their number. It reads no state where the rows of ordered indexes suffice.</summary>
@@ -110,7 +137,7 @@ public sealed class EntityQuery<TState>
                 .ConfigureAwait(false);
         }
 
-        return await _states.AtOneMomentAsync(CountRowsAsync, cancellation).ConfigureAwait(false);
+        return await _states.AtOneMomentAsync(isPage: false, CountRowsAsync, cancellation).ConfigureAwait(false);
 
         async Task<long> CountRowsAsync(EntityStates<TState> states)
         {
@@ -185,13 +212,41 @@ public sealed class EntityQuery<TState>
             ? new ScanOrder(_states.Type, _order, _isDescending)
             : null;
 
-    private async IAsyncEnumerable<KeyValuePair<string, TState>> ReadSortedAsync(
-        ScanOrder order, [EnumeratorCancellation] CancellationToken cancellation)
+    private EntityQuery<TState> In(EntityStates<TState> states) => new(states, _filter, _scan, _order, _isDescending);
+
+    private Task<EntityPage<TState>> ReadPageAsync(string? page, int limit, CancellationToken cancellation) =>
+        NewReader(string.IsNullOrEmpty(page) ? Plan() : NewPlanner().Resume(_filter, page))
+            .ReadPageAsync(page, limit, cancellation);
+
+    /// <summary>A short result needs no moment that the shards keep, because it can be read again.</summary>
+    private async IAsyncEnumerable<KeyValuePair<string, TState>> StreamAsync(
+        QueryUnion union, ReadGate gate, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        List<KeyValuePair<string, TState>> sorted =
-            await FoldAsync(matches => order.Sort(matches).ToListAsync(cancellation).AsTask(), cancellation)
-                .ConfigureAwait(false);
-        foreach (KeyValuePair<string, TState> match in sorted)
+        EntityStates<TState> once = _states.ReportingOnce();
+        EntityPage<TState>? first = _scan is not null ? null : await once.AtOneMomentAsync(
+            isPage: true,
+            states => new QueryReader<TState>(states, union, scan: null, gate).ReadPageAsync(null, ShortResult, cancellation),
+            cancellation).ConfigureAwait(false);
+        using LastingMoment? moment = first is { Next: null } ? null : new LastingMoment(_states.Caller);
+        IAsyncEnumerable<KeyValuePair<string, TState>> matches = moment is null
+            ? first!.Items.ToAsyncEnumerable()
+            : new QueryReader<TState>(once.In(moment), union, _scan, gate).ReadAllAsync(cancellation);
+        await foreach (KeyValuePair<string, TState> match in matches.ConfigureAwait(false))
+        {
+            cancellation.ThrowIfCancellationRequested();
+            yield return match;
+        }
+    }
+
+    /// <param name="order">Null if the matches come in the query's order.</param>
+    private async IAsyncEnumerable<KeyValuePair<string, TState>> ReadWholeAsync(
+        ScanOrder? order, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        // A transaction's body goes on in its own flow.
+        List<KeyValuePair<string, TState>> all = await FoldAsync(
+            matches => (order?.Sort(matches) ?? matches).ToListAsync(cancellation).AsTask(), cancellation)
+            .ConfigureAwait(ReadGate.RunningTransaction is not null);
+        foreach (KeyValuePair<string, TState> match in all)
         {
             yield return match;
         }
@@ -201,10 +256,10 @@ public sealed class EntityQuery<TState>
     private Task<T> FoldAsync<T>(
         Func<IAsyncEnumerable<KeyValuePair<string, TState>>, Task<T>> fold, CancellationToken cancellation)
     {
-        MemberInfo? order = FindScanOrder() is null ? _order : null;
+        EntityQuery<TState> unsorted = FindScanOrder() is null ? this : new(_states, _filter, _scan);
         return _states.AtOneMomentAsync(
-            states => fold(new EntityQuery<TState>(states, _filter, _scan, order, _isDescending && order is not null)
-                .ReadAllAsync(cancellation)),
+            isPage: false,
+            states => fold(unsorted.In(states).NewReader(unsorted.Plan()).ReadAllAsync(cancellation)),
             cancellation);
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
+using System.Collections.ObjectModel;
 using System.Diagnostics;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
@@ -12,6 +13,7 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Moments;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Entities.Watches;
 using ActorPhysics.Wire.Protos.Entities;
@@ -41,18 +43,31 @@ public sealed class EntityStates<TState>
     // Null to read each shard as it is by then.
     private readonly IShardView? _view;
 
+    // Null unless lists and queries keep to one partition.
+    private readonly ByteString? _scope;
+
     internal EntityStates(
-        EntityClient entities, EntityType type, Action<UnreadableEntity>? onUnreadable = null, IShardView? view = null)
+        EntityClient entities, EntityType type, Action<UnreadableEntity>? onUnreadable = null, IShardView? view = null,
+        ByteString? scope = null)
     {
         _entities = entities;
         _type = type;
         _onUnreadable = onUnreadable;
         _view = view;
+        _scope = scope;
     }
 
     internal EntityType Type => _type;
 
     internal EntityCaller Caller => _entities.Caller;
+
+    internal TimeSpan Timeout => _entities.Timeout;
+
+    internal IShardView? View => _view;
+
+    /// <summary>The transaction that a read belongs to; null if there is none.</summary>
+    private EntityTransaction? Transaction =>
+        ReadGate.RunningTransaction is { } running && running.Caller == Caller && _view is null ? running : null;
 
     /// <summary>Whether the caller has asked to skip unreadable states.</summary>
     internal bool SkipsUnreadable => _onUnreadable is not null;
@@ -60,7 +75,26 @@ public sealed class EntityStates<TState>
     /// <summary>Returns a view whose lists, searches and watches go on past a state that this build cannot read, instead of throwing.</summary>
     /// <param name="onUnreadable">Is told of each state that is left out.</param>
     public EntityStates<TState> SkipUnreadable(Action<UnreadableEntity> onUnreadable) =>
-        new(_entities, _type, onUnreadable ?? throw new ArgumentNullException(nameof(onUnreadable)), _view);
+        new(_entities, _type, onUnreadable ?? throw new ArgumentNullException(nameof(onUnreadable)), _view, _scope);
+
+    /// <summary>
+    /// Returns a view whose lists, queries and watches have only the entities of one partition. They ask one shard, and
+    /// can be part of a transaction. See docs/guide/entities-partitions.md.
+    /// </summary>
+    /// <param name="partition">What the ids have before their first colon.</param>
+    /// <exception cref="InvalidOperationException">The type has no partitions.</exception>
+    public EntityStates<TState> InPartition(string partition)
+    {
+        if (!Names.HasPartitions(_type.Name))
+        {
+            throw new InvalidOperationException(
+                $"'{_type.Name}' has no partitions. They are part of a type's name, as in \"{_type.Name}@tenant\".");
+        }
+
+        return Names.RequireId(partition).Contains(':', StringComparison.Ordinal)
+            ? throw new ArgumentException($"A partition has no colon, and '{partition}' has one.", nameof(partition))
+            : new(_entities, _type, _onUnreadable, _view, _type.PrefixOf($"{partition}:"));
+    }
 
     /// <summary>Counts the states that the background sweep has yet to rewrite for this build's migration steps and indexes.</summary>
     public async Task<long> CountOutdatedAsync(CancellationToken cancellation = default)
@@ -75,16 +109,75 @@ public sealed class EntityStates<TState>
     /// if the entity does not exist.
     /// </summary>
     public Task<TState?> GetAsync(string id, CancellationToken cancellation = default) =>
-        ReadGate.RunningTransaction is { } transaction && transaction.Caller == Caller && _view is null
+        Transaction is { } transaction
             ? transaction.Calls.Track(GetAsync(id, transaction, cancellation))
             : GetAsync(id, transaction: null, cancellation);
 
-    /// <summary>Lists the entities whose ids begin with a prefix. A page has every change that was acknowledged before it was asked for.</summary>
+    /// <summary>
+    /// Reads many entities in one request to each shard, and shows each transaction whole or not at all. In a
+    /// transaction's body it is part of the transaction.
+    /// </summary>
+    /// <returns>The states of those that exist, in the order of the ids.</returns>
+    public Task<IReadOnlyDictionary<string, TState>> GetManyAsync(
+        IEnumerable<string> ids, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(ids);
+        string[] distinct = [.. ids.Distinct(StringComparer.Ordinal)];
+        return Transaction is { } transaction
+            ? transaction.Calls.Track(GetEachAsync(transaction))
+            : GetTogetherAsync();
+
+        async Task<IReadOnlyDictionary<string, TState>> GetEachAsync(EntityTransaction within)
+        {
+            TState?[] states =
+                await Task.WhenAll(distinct.Select(id => GetAsync(id, within, cancellation))).ConfigureAwait(false);
+            return new OrderedDictionary<string, TState>(
+                distinct.Zip(states, KeyValuePair.Create).Where(static each => each.Value is not null)!,
+                StringComparer.Ordinal);
+        }
+
+        async Task<IReadOnlyDictionary<string, TState>> GetTogetherAsync()
+        {
+            using Activity? span = StartSpan("get many");
+            ByteString[] keys = Array.ConvertAll(distinct, _type.KeyOf);
+            return keys is []
+                ? ReadOnlyDictionary<string, TState>.Empty
+                : await AtOneMomentAsync(isPage: true, each => ManyStates.ReadAsync(each, keys, cancellation), cancellation)
+                    .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Stores each state as a new entity, without a handler. An id that exists or was erased is skipped, so it can be
+    /// repeated after a failure. See docs/guide/entities-loading.md.
+    /// </summary>
+    /// <param name="progress">Is told after each batch that is stored.</param>
+    /// <exception cref="RefusedException">Another entity has a unique value of a state.</exception>
+    /// <exception cref="InvalidOperationException">This is no node, or the type is a process.</exception>
+    public Task<CreateProgress> CreateAllAsync(
+        IAsyncEnumerable<TState> states, Func<TState, string> idOf, IProgress<CreateProgress>? progress = null,
+        CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(states);
+        ArgumentNullException.ThrowIfNull(idOf);
+        return new BulkCreation(_entities, _type, progress, cancellation)
+            .RunAsync(states.Select(state => (idOf(state), (object)state)));
+    }
+
+    /// <inheritdoc cref="CreateAllAsync(IAsyncEnumerable{TState}, Func{TState, string}, IProgress{CreateProgress}?, CancellationToken)"/>
+    public Task<CreateProgress> CreateAllAsync(
+        IEnumerable<TState> states, Func<TState, string> idOf, IProgress<CreateProgress>? progress = null,
+        CancellationToken cancellation = default) =>
+        CreateAllAsync(states.ToAsyncEnumerable(), idOf, progress, cancellation);
+
+    /// <summary>
+    /// Lists the entities whose ids begin with a prefix. A page has every change that was acknowledged before it was
+    /// asked for, and shows each transaction whole or not at all.
+    /// </summary>
     /// <param name="page">Null for the first page, then <see cref="EntityPage{TState}.Next"/>.</param>
     /// <param name="limit">From 1 to 1,000.</param>
     /// <param name="asOfOneMoment">
-    /// Reads all shards and pages at the first page's moment, which shows each transaction whole or not at all. Ask
-    /// for each page within five seconds.
+    /// Reads all pages at the first page's moment. Ask for each within five seconds.
     /// </param>
     public Task<EntityPage<TState>> ListAsync(string prefix = "", string? page = null, int limit = 100, bool asOfOneMoment = false, CancellationToken cancellation = default) =>
         ReadAsync(new Scan { Prefix = PrefixOf(prefix) }, search: null, page, limit, asOfOneMoment, cancellation);
@@ -101,7 +194,7 @@ public sealed class EntityStates<TState>
         StateIndex index = Array.Find(_type.Indexes, each => body is MemberExpression { Expression: ParameterExpression } access && access.Member.Name == each.Name)
             ?? throw new ArgumentException($"{body} is no member of {typeof(TState).Name} with [Indexed].", nameof(member));
         var search = new IndexSearch(index, value);
-        return ReadAsync(search.ScanOf(_type.Prefix), search, page, limit, asOfOneMoment, cancellation);
+        return ReadAsync(search.ScanOf(PrefixOf("")), search, page, limit, asOfOneMoment, cancellation);
     }
 
     /// <summary>Begins a query that an <see cref="OrderedIndexAttribute"/> or <see cref="IndexedAttribute"/> answers.</summary>
@@ -183,7 +276,7 @@ public sealed class EntityStates<TState>
     /// <summary>As <see cref="WatchAsync"/>, for all entities whose ids begin with a prefix. The changes of each entity come in order.</summary>
     /// <inheritdoc cref="WatchAsync"/>
     public IAsyncEnumerable<EntityChange<TState>> WatchAllAsync(string prefix = "", string? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(new EntityWatch(_entities, PrefixOf(""), PrefixOf(prefix), after, NewWatchGate()), cancellation);
+        FollowAsync(new EntityWatch(_entities, _type.Prefix, PrefixOf(prefix), after, NewWatchGate()), cancellation);
 
     internal static void RequirePageSize(int limit)
     {
@@ -193,31 +286,44 @@ public sealed class EntityStates<TState>
         }
     }
 
-    internal ReadGate NewGate() => new(_entities, _type, EntityReadKind.State);
+    internal ReadGate NewGate() => new(_entities, _type, EntityReadKind.State, isOfTransaction: _view is TransactionView);
+
+    internal ValueTask<TypeRules?> RequireKnownAsync(CancellationToken cancellation) =>
+        _entities.RequireKnownAsync(_type, cancellation);
 
     internal ReadGate NewWatchGate() => _view is null
         ? NewGate()
         : throw new InvalidOperationException("A snapshot never changes. Watch the states of the EntityClient.");
 
-    internal EntityStates<TState> In(IShardView view) => new(_entities, _type, _onUnreadable, view);
+    internal EntityStates<TState> In(IShardView view) => new(_entities, _type, _onUnreadable, view, _scope);
 
     /// <summary>Computes a result from states that all existed at one moment. It may have to begin again.</summary>
-    internal Task<T> AtOneMomentAsync<T>(Func<EntityStates<TState>, Task<T>> read, CancellationToken cancellation)
+    /// <inheritdoc cref="Present.ConfirmAsync" path="/param"/>
+    internal Task<T> AtOneMomentAsync<T>(
+        bool isPage, Func<EntityStates<TState>, Task<T>> read, CancellationToken cancellation)
     {
-        HashSet<string> reported = new(StringComparer.Ordinal);
-        Action<UnreadableEntity>? report = _onUnreadable is null ? null : ReportOnce;
+        if (Transaction is { } transaction && _scope is not null)
+        {
+            return transaction.Calls.Track(read(In(new TransactionView(transaction, _type))));
+        }
+
+        EntityStates<TState> once = ReportingOnce();
         return _view is not null
             ? read(this)
-            : OneMoment.ReadAsync(
-                Caller, _entities.Timeout, view => read(new(_entities, _type, report, view)), cancellation);
+            : OneMoment.ReadAsync(Caller, Timeout, isPage, view => read(once.In(view)), cancellation);
+    }
 
-        void ReportOnce(UnreadableEntity entity)
+    /// <summary>For a read that may begin again.</summary>
+    internal EntityStates<TState> ReportingOnce()
+    {
+        HashSet<string> reported = new(StringComparer.Ordinal);
+        return _onUnreadable is null ? this : SkipUnreadable(entity =>
         {
             if (reported.Add(entity.Id))
             {
-                _onUnreadable!(entity);
+                _onUnreadable(entity);
             }
-        }
+        });
     }
 
     internal Activity? StartSpan(string operation) => EntitySpans.StartRead(_type.Name, operation);
@@ -226,7 +332,7 @@ public sealed class EntityStates<TState>
     {
         CallWatch.Current?.HasQueried = true;
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
-        return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, Skip, gate, _view);
+        return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, Skip, gate, _view, _scope);
 
         ByteString? Skip(EntityRow row, EntityException fault, bool showsOtherValue)
         {
@@ -239,15 +345,13 @@ public sealed class EntityStates<TState>
         }
     }
 
-    private static byte[] ParseToken(string page, ByteString prefix)
+    private ByteString PrefixOf(string prefix)
     {
-        byte[] token = Base64Url.IsValid(page) ? Base64Url.DecodeFromChars(page) : [];
-        return token.Length > sizeof(ulong) && token.AsSpan(sizeof(ulong)).StartsWith(prefix.Span)
-            ? token
-            : throw new EntityException(EntityFailure.InvalidRequest, "The token is of no page of this list.");
+        ByteString start = prefix == "" ? _scope ?? _type.Prefix : _type.PrefixOf(prefix);
+        return _scope is null || start.Span.StartsWith(_scope.Span)
+            ? start
+            : throw new ArgumentException($"The ids of this partition begin with '{_type.IdOf(_scope)}'.", nameof(prefix));
     }
-
-    private ByteString PrefixOf(string prefix) => prefix == "" ? _type.Prefix : _type.KeyOf(prefix);
 
     private async Task<TState?> GetAsync(string id, EntityTransaction? transaction, CancellationToken cancellation)
     {
@@ -309,80 +413,11 @@ public sealed class EntityStates<TState>
         }
     }
 
-    /// <summary>A page's token holds its moment, or zero, and the key before it.</summary>
     private async Task<EntityPage<TState>> ReadAsync(
         Scan first, IndexSearch? search, string? page, int limit, bool asOfOneMoment, CancellationToken cancellation)
     {
-        RequirePageSize(limit);
-        CallWatch.Current?.HasQueried = true;
-        byte[] token = string.IsNullOrEmpty(page) ? new byte[sizeof(ulong)] : ParseToken(page, first.Prefix);
-        await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
-        first.Limit = limit;
-        first.After = ByteString.CopyFrom(token.AsSpan(sizeof(ulong)));
-        ReadGate gate = NewGate();
         using Activity? span = StartSpan(search is null ? "list" : "find");
-        var time = new LogTime(BinaryPrimitives.ReadUInt64BigEndian(token));
-        if (_view is not null || time != default)
-        {
-            return await ReadAtAsync(_view ?? new Moment(Caller, time)).ConfigureAwait(false);
-        }
-
-        if (!asOfOneMoment || !string.IsNullOrEmpty(page))
-        {
-            return await ReadAtAsync(view: null).ConfigureAwait(false);
-        }
-
-        // The index must be older than the moment.
-        var deadline = new TimeLimit(Caller.Clock, _entities.Timeout);
-        await new EntityScan(Caller, _entities.Timeout)
-            .ReadShardsAsync(new Scan(first) { Limit = 1, PassesLocks = true }, cancellation).ConfigureAwait(false);
-        return await OneMoment.ReadPastAsync(Caller, deadline.Remaining, ReadAtAsync, cancellation)
+        return await new StateList<TState>(first, search, limit, cancellation).ReadAsync(this, page, asOfOneMoment)
             .ConfigureAwait(false);
-
-        async Task<EntityPage<TState>> ReadAtAsync(IShardView? view)
-        {
-            var scan = new EntityScan(Caller, _entities.Timeout, gate) { View = view };
-            var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
-            ByteString? next = first.After;
-            do
-            {
-                var rest = new Scan(first) { After = next, Limit = gate.HasHidden ? EntityRequests.MaxPageRows : limit };
-                (List<EntityRow> rows, next) = search is null
-                    ? await scan.ReadAsync(rest, cancellation).ConfigureAwait(false)
-                    : await search.ReadAsync(scan, rest, cancellation).ConfigureAwait(false);
-                next = Fill(items, rows, search, limit) ?? next;
-            }
-            while (next is not null && items.Count < limit && (gate.HasHidden || search is { ReadsOutdated: true }));
-
-            // A token must not give away the id of a hidden entity.
-            next = next is not null && gate.HasHidden ? _type.KeyOf(items.GetAt(limit - 1).Key) : next;
-            BinaryPrimitives.WriteUInt64BigEndian(token, (view as Moment)?.Time.UnixMilliseconds ?? 0);
-            return new EntityPage<TState>(items, next is null ? null : Base64Url.EncodeToString([.. token.AsSpan(0, sizeof(ulong)), .. next.Span]));
-        }
-    }
-
-    /// <summary>Returns the last key that was looked at if the page is full before the rows end; otherwise null.</summary>
-    private ByteString? Fill(OrderedDictionary<string, TState> items, List<EntityRow> rows, IndexSearch? search, int limit)
-    {
-        for (int i = 0; i < rows.Count; i++)
-        {
-            EntityRow row = rows[i];
-            if (search?.MayMatch(row.State) == false)
-            {
-                continue;
-            }
-
-            if (items.Count == limit)
-            {
-                return rows[i - 1].Key;
-            }
-
-            if (TryRead(row.Key, row.State, search) is { } state && search?.Matches(state) != false)
-            {
-                items.Add(_type.IdOf(row.Key), state);
-            }
-        }
-
-        return null;
     }
 }

@@ -1,7 +1,9 @@
+using System.Runtime.ExceptionServices;
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Keys;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Transactions;
@@ -14,31 +16,32 @@ namespace ActorPhysics.Entities;
 /// <summary>
 /// One attempt of a transaction. Its calls run on copies of the entities, and see each other's changes. They may be awaited together.
 /// </summary>
-public sealed class EntityTransaction
+public sealed class EntityTransaction : IEnclosingTransaction
 {
     private const int MaxNameLength = 100;
 
-    private readonly SortedDictionary<string, EntityCopy> _copies = new(StringComparer.Ordinal);
     private readonly EntityClient _entities;
-    private readonly Hold _hold;
-    private readonly TimeLimit _deadline;
-    private readonly CancellationToken _cancellation;
     private readonly TransactionHandlers _handlers;
-    private readonly RecordedEvents _events = new();
-    private bool _hasEnded;
     private string? _firstCall;
+    private ExceptionDispatchInfo? _readFault;
 
-    internal EntityTransaction(EntityClient entities, Hold hold, TimeLimit deadline, CancellationToken cancellation)
+    internal EntityTransaction(EntityClient entities, CopyLoader loads, bool isShared = false)
+        : this(entities, loads, new Flow(entities.Services.Flows, entity: null), outer: null, isShared)
+    {
+    }
+
+    private EntityTransaction(EntityClient entities, CopyLoader loads, Flow body, EntityTransaction? outer, bool isShared)
     {
         _entities = entities;
-        _hold = hold;
-        _deadline = deadline;
-        _cancellation = cancellation;
+        Loads = loads;
+        Outer = outer;
+        Copies = new TransactionCopies(entities.Caller, outer?.Copies) { IsShared = isShared };
         Began = entities.Caller.Clock.GetUtcNow();
-        Body = new Flow(entities.Services.Flows, entity: null) { Transaction = this };
-        Calls = new TransactionCalls(Body);
-        Body.ContinuationRunner = Calls.RunContinuation;
-        _handlers = new TransactionHandlers(entities, Body);
+        Body = body;
+        Calls = new TransactionCalls(body);
+        body.Transaction = this;
+        body.ContinuationRunner = Calls.RunContinuation;
+        _handlers = new TransactionHandlers(entities, body);
     }
 
     /// <summary>
@@ -57,57 +60,32 @@ public sealed class EntityTransaction
 
     internal DateTimeOffset Began { get; }
 
+    /// <summary>The flow of its body, or of the handler whose calls it has.</summary>
     internal Flow Body { get; }
+
+    /// <summary>Null unless it has the calls of one handler.</summary>
+    internal EntityTransaction? Outer { get; }
 
     internal TransactionCalls Calls { get; }
 
-    /// <summary>In order. Read it after the attempt has ended.</summary>
-    internal ByteString[] Keys => [.. _copies.Values.Select(copy => copy.Key)];
+    internal TransactionCopies Copies { get; }
 
-    /// <summary>In the order of their keys.</summary>
-    internal EntityCopy[] Copies
-    {
-        get
-        {
-            lock (_copies)
-            {
-                return [.. _copies.Values];
-            }
-        }
-    }
+    internal CopyLoader Loads { get; }
 
-    /// <summary>Whether it waits in the client's lane when it reaches a hot entity.</summary>
-    internal bool MayJoinLane { get; init; }
-
-    /// <summary>The keys of the attempt before, if it waits in the lane.</summary>
-    internal ByteString[] EarlierKeys { get; init; } = [];
-
-    /// <summary>Whether it has read an entity past another's hold, and so must not commit.</summary>
-    internal bool HasYielded { get; private set; }
-
-    /// <summary>The confirmed read of the idempotency key's stored reply. No handler runs until it has found none.</summary>
-    internal Task<CallReply?> FirstReply { get; set; } = Task.FromResult<CallReply?>(null);
+    /// <summary>Null until it has queried a partition.</summary>
+    internal TransactionQueries? Queries { get; private set; }
 
     /// <summary>Null unless the transaction has an automatic key.</summary>
     internal CallJournal? Journal { get; init; }
-
-    /// <summary>Null unless it has joined the lane. Read it after the attempt has ended.</summary>
-    internal Seat? Seat { get; private set; }
 
     /// <summary>Whether a filter has turned one of its calls away. Read it after the attempt has ended.</summary>
     internal bool WasRefusedByFilter { get; private set; }
 
     /// <summary>Whether one of its calls has changed something so far.</summary>
-    internal bool HasChanges
-    {
-        get
-        {
-            lock (_copies)
-            {
-                return _copies.Values.Any(copy => copy.Commit?.Outcomes.Count > 0);
-            }
-        }
-    }
+    internal bool HasChanges => Array.Exists(Copies.All, static copy => copy.Commit?.Outcomes.Count > 0);
+
+    /// <summary>Why a handler's call got no state from a shard. Whatever the handler has made of it does not count.</summary>
+    internal Exception? ReadFault => _readFault?.SourceException;
 
     /// <summary>Returns a handle whose calls are part of this transaction.</summary>
     public EntityRef Get<TEntity>(string id)
@@ -116,17 +94,10 @@ public sealed class EntityTransaction
     /// <summary>Returns a handle by the name under which the nodes have registered the entity's class.</summary>
     public EntityRef Get(string type, string id) => new(_entities, _entities.Types.Require(type), id, this);
 
-    /// <param name="earlier">Those of the attempt before, in the order of their keys.</param>
-    internal Task HoldAllAsync(EntityCopy[] earlier)
-    {
-        foreach (EntityCopy copy in earlier)
-        {
-            _copies[copy.Key.ToStringUtf8()] = new EntityCopy(copy.Key);
-        }
+    EntityTransaction IEnclosingTransaction.Open() => this;
 
-        return Holds.TakeAsync(
-            Caller, _hold, Copies, (copy, yields) => copy.LoadAsync(Caller, _hold, yields, _deadline, _cancellation));
-    }
+    /// <summary>Returns the transaction for the calls of a handler that runs in this one.</summary>
+    internal EntityTransaction BeginInner(Flow handler) => new(_entities, Loads, handler, this, isShared: false);
 
     /// <summary>Returns an entity's state as the transaction has it, and has the commit check its version.</summary>
     internal async Task<ByteString> ReadAsync(
@@ -170,43 +141,79 @@ public sealed class EntityTransaction
         }
     }
 
+    /// <summary>
+    /// Reads a stored page of a partition. Its entities join the transaction, so that a call needs no load, a repeated
+    /// attempt holds them, and their erasure finds a result that was made of them.
+    /// </summary>
+    internal async Task<ScanPage> ReadStoredAsync(
+        EntityType type, Scan scan, TimeLimit deadline, CancellationToken cancellation)
+    {
+        _firstCall ??= $"{type.Name}/$query";
+        Loads.LeaveLane(Copies);
+        lock (Copies.Gate)
+        {
+            Queries ??= Copies.HasEnded ? throw _handlers.Ended() : new TransactionQueries(Caller);
+        }
+
+        ScanPage page = await Queries.ReadAsync(scan, deadline, cancellation).ConfigureAwait(false);
+        await Loads.RequireUnusedKeyAsync().ConfigureAwait(false);
+        await Task.WhenAll(page.Rows.Concat(page.Outdated).Where(static row => row.Version != 0).Select(JoinAsync))
+            .ConfigureAwait(false);
+        return page;
+
+        Task JoinAsync(EntityRow row)
+        {
+            lock (Copies.Gate)
+            {
+                // Only its activation knows what has ended the waits of a process.
+                if (Copies.Open(row.Key) is { Row: null, LastCall.IsCompleted: true } copy && !type.IsProcess)
+                {
+                    copy.Begin(Caller, new EntityRow(row) { MachineVersion = EntityVersions.Release07 });
+                }
+            }
+
+            return ShareAsync(_entities.Types.Require(type.Name), row.Key);
+        }
+    }
+
+    internal async Task<T> ReadOuterAsync<T>(Task<T> read)
+    {
+        try
+        {
+            return await read.ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is not EntityException)
+        {
+            _readFault ??= ExceptionDispatchInfo.Capture(fault);
+            throw;
+        }
+    }
+
     internal async ValueTask<CallReply> CallAsync(EntityType type, ByteString key, Message message)
     {
         _firstCall ??= $"{type.Name}/{message.Name}";
+        RequireNoCycle(key);
         var done = new TaskCompletionSource();
         (EntityCopy copy, Task earlier) = Enqueue(key, done.Task);
         try
         {
-            bool waits = !earlier.IsCompleted || copy.Row is null;
+            bool waits = !earlier.IsCompleted;
             await earlier.ConfigureAwait(false);
-            await OpenAsync(type, copy).ConfigureAwait(false);
-            if (waits)
+            ValueTask opened = OpenAsync(type, copy);
+            waits |= !opened.IsCompleted;
+            await opened.ConfigureAwait(false);
+            for (; ; waits = true)
             {
-                await _entities.Services.Flows.SwitchThread();
-            }
-
-            (Outcome outcome, StoredState after, UniqueClaim[] claims) = await (_entities.HasNodeCode
-                ? RunHereAsync(type, copy, message)
-                : RemoteHandlers.RunAsync(_entities.Caller, copy, message, _deadline, _cancellation)).ConfigureAwait(false);
-            lock (_copies)
-            {
-                if (claims is not [])
+                if (waits)
                 {
-                    new TransactionClaims(_entities.Caller, _hasEnded ? throw _handlers.Ended() : _copies).Take(copy, claims);
+                    await _entities.Services.Flows.SwitchThread();
                 }
 
-                copy.State = after;
-                _events.Add(copy, outcome);
+                if (await TryRunAsync(type, copy, message).ConfigureAwait(false) is { } reply)
+                {
+                    return reply;
+                }
             }
-
-            CallReply reply = outcome.Reply;
-            outcome.Reply = null;
-            if (outcome.HasEffect())
-            {
-                copy.Add(outcome);
-            }
-
-            return reply;
         }
         catch (RefusedException refusal) when (refusal.IsFromFilter)
         {
@@ -219,153 +226,170 @@ public sealed class EntityTransaction
         }
     }
 
-    /// <summary>Returns the entities that its handlers have seen.</summary>
-    internal EntityCopy[] End(bool keepsChanges)
+    /// <summary>Throws unless the code has awaited all its calls, and seen their failures. Call it after that has returned.</summary>
+    internal async Task RequireAwaitedAsync()
     {
-        lock (_copies)
+        // The other half is left for the commit.
+        var patience = new TimeLimit(Caller.Clock, TimeLimit.Finite(Loads.Deadline.Remaining) / 2);
+        await Calls.WaitForLeftTasksAsync(patience, Caller.Clock, Loads.Cancellation).ConfigureAwait(false);
+        Calls.ThrowUnseenFailure();
+        if (Outer is not null)
         {
-            _hasEnded = true;
-            if (keepsChanges && (Calls.HasOpenCalls || _copies.Values.Any(copy => !copy.LastCall.IsCompleted)))
-            {
-                throw new InvalidOperationException("The transaction's body has returned before one of its calls. Await every call.");
-            }
-
-            IEnumerable<EntityCopy> seen = _copies.Values.Where(copy => copy.Commit is not null);
-            if (keepsChanges)
-            {
-                _events.WritePlaces(seen, _entities.Caller.Runtime);
-            }
-
-            return [.. keepsChanges ? seen : seen.Select(copy => copy.WithoutChanges())];
+            RequireNoOpenCall();
         }
     }
 
-    /// <summary>Whether a confirmed read finds another version of an entity that was loaded without confirmation.</summary>
-    internal async Task<bool> HasStaleReadsAsync()
+    /// <summary>Ends a handler's calls, and waits until none of them uses the outer transaction any more.</summary>
+    internal async Task EndInnerAsync()
     {
-        EntityCopy[] loaded;
-        lock (_copies)
+        Copies.Close();
+        _handlers.AbandonAll();
+        await Task.WhenAll(Copies.All.Select(static copy => copy.LastCall)).ConfigureAwait(false);
+        _readFault?.Throw();
+    }
+
+    /// <summary>Returns the entities that its handlers have seen.</summary>
+    internal EntityCopy[] End(bool keepsChanges)
+    {
+        Copies.Close();
+        if (keepsChanges)
         {
-            loaded = UnconfirmedLoads.AreAllowedBy(_hold) ? [.. _copies.Values.Where(copy => copy.Row is not null)] : [];
+            RequireNoOpenCall();
         }
 
-        IEnumerable<Task<EntityRow>> reads = loaded.Select(copy => _entities.Caller.LoadAsync(copy.Key, _deadline.Remaining, _cancellation));
-        EntityRow[] rows = await Task.WhenAll(reads).ConfigureAwait(false);
-        return loaded.Zip(rows).Any(each => each.First.Row!.Version != each.Second.Version);
+        return Copies.End(keepsChanges);
     }
 
     internal void Release()
     {
-        lock (_copies)
-        {
-            _hasEnded = true;
-        }
-
-        Seat?.Offer.TrySetResult(null);
+        Copies.Close();
         _handlers.AbandonAll();
-        foreach (EntityCopy copy in _hold.DurationMs > 0 ? [.. _copies.Values] : (EntityCopy[])[])
+        Loads.Release(Copies);
+    }
+
+    private void RequireNoOpenCall()
+    {
+        if (Calls.HasOpenCalls || Array.Exists(Copies.All, static copy => !copy.LastCall.IsCompleted))
         {
-            _ = copy.TryReleaseAsync(_entities.Caller, _hold);
+            string code = Outer is null ? "transaction's body" : "handler";
+            throw new InvalidOperationException($"The {code} has returned before one of its calls. Await every call.");
         }
     }
 
-    private async Task<(Outcome, StoredState, UniqueClaim[])> RunHereAsync(EntityType type, EntityCopy copy, Message message)
+    private void RequireNoCycle(ByteString key)
     {
-        (Outcome outcome, StoredState after) = await _handlers.RunAsync(type, copy.Key, copy.State, message, copy.Row!).ConfigureAwait(false);
-        GainedValue[] gained = UniqueValues.GainedBy(type, copy.State.Bytes, after.Bytes);
-        return (outcome, after, await UniqueValues.ClaimAsync(_entities.Caller, type, copy.Key, gained, _deadline.Remaining).ConfigureAwait(false));
+        for (EntityTransaction? level = this; level is not null; level = level.Outer)
+        {
+            if (level.Body.Entity == key)
+            {
+                throw new InvalidOperationException(
+                    $"A handler of '{key.ToStringUtf8()}' waits for this call, so the entity cannot take it. Pass what "
+                    + "is needed in the request and the reply, or use Send.");
+            }
+        }
+    }
+
+    /// <summary>Null if the handler must run again.</summary>
+    private async ValueTask<CallReply?> TryRunAsync(EntityType type, EntityCopy copy, Message message)
+    {
+        var flow = new Flow(_entities.Services.Flows, copy.Key);
+        StoredState before;
+        lock (Copies.Gate)
+        {
+            before = copy.State;
+        }
+
+        try
+        {
+            HandlerResult result = await (_entities.HasNodeCode
+                ? _handlers.RunAsync(this, flow, type, copy, before, message)
+                : RemoteHandlers.RunAsync(Caller, copy, message, Loads.Deadline, Loads.Cancellation))
+                .ConfigureAwait(false);
+            lock (Copies.Gate)
+            {
+                if (Copies.HasEnded)
+                {
+                    throw _handlers.Ended();
+                }
+
+                if (!Copies.TryConclude(copy, before, result, flow.Transaction?.Copies))
+                {
+                    return null;
+                }
+
+                CallReply reply = result.Outcome.Reply;
+                result.Outcome.Reply = null;
+                if (result.Outcome.HasEffect())
+                {
+                    copy.Add(result.Outcome);
+                }
+
+                return reply;
+            }
+        }
+        catch (Exception) when (flow.Transaction is { ReadFault: null } inner && !Copies.HasEnded)
+        {
+            if (Copies.TryConcludeFailure(inner.Copies))
+            {
+                throw;
+            }
+
+            return null;
+        }
     }
 
     private (EntityCopy Copy, Task Earlier) Enqueue(ByteString key, Task call)
     {
-        lock (_copies)
+        if (!Copies.TryEnqueue(key, call, out EntityCopy? copy, out Task earlier))
         {
-            if (_hasEnded)
-            {
-                Body.Report(_handlers.Ended());
-                throw _handlers.Ended();
-            }
-
-            string name = key.ToStringUtf8();
-            EntityCopy copy = _copies.GetValueOrDefault(name) ?? (_copies[name] = new EntityCopy(key));
-            (Task earlier, copy.LastCall) = (copy.LastCall, call);
-            return (copy, earlier);
+            Body.Report(_handlers.Ended());
+            throw _handlers.Ended();
         }
+
+        return (copy, earlier);
     }
 
-    private async Task RequireUnusedKeyAsync()
+    /// <summary>
+    /// Returns a copy whose version the commit checks. It waits for the entity's calls only until it is loaded, since
+    /// one of them may be waiting for the caller.
+    /// </summary>
+    private async Task<EntityCopy> ShareAsync(EntityType type, ByteString key)
     {
-        if (await FirstReply.ConfigureAwait(false) is not null)
+        var done = new TaskCompletionSource();
+        (EntityCopy copy, Task earlier) = Copies.Open(key) is { Row: not null } loaded
+            ? (loaded, Task.CompletedTask)
+            : Enqueue(key, done.Task);
+        try
         {
-            throw new OperationCanceledException("The transaction is a repeat, and its caller gets the first result.");
+            await earlier.ConfigureAwait(false);
+            await OpenAsync(type, copy).ConfigureAwait(false);
+            return copy;
+        }
+        finally
+        {
+            done.SetResult();
         }
     }
 
     private async ValueTask OpenAsync(EntityType type, EntityCopy copy)
     {
-        if (copy.Row is null)
+        if (copy.Row is null && Outer is not null)
         {
-            await LoadAsync(copy).ConfigureAwait(false);
-        }
-
-        await RequireUnusedKeyAsync().ConfigureAwait(false);
-        copy.Commit ??= type.NewCommit(copy.Row!.Version);
-    }
-
-    private async Task LoadAsync(EntityCopy copy)
-    {
-        // The others in a round must not wait for this transaction's key.
-        if (!FirstReply.IsCompleted && _entities.Caller.Lane.HotKeys.Contains(copy.Key))
-        {
-            await RequireUnusedKeyAsync().ConfigureAwait(false);
-        }
-
-        TransactionRound? round = null;
-        if (SeatFor(copy.Key) is { Turn.Task: var turn })
-        {
-            copy.IsAwaited = true;
-            Task waited = turn.WaitAsync(_deadline.Remaining, _entities.Caller.Clock, _cancellation);
-            await TransactionLane.WaitAsync(waited, Seat!).ConfigureAwait(false);
-            _cancellation.ThrowIfCancellationRequested();
-            if (!turn.IsCompleted)
+            EntityCopy shared = await ReadOuterAsync(Outer.ShareAsync(type, copy.Key)).ConfigureAwait(false);
+            lock (Copies.Gate)
             {
-                throw new RequestTimedOutException($"The transaction did not get its turn at '{copy.Key.ToStringUtf8()}'.");
-            }
-
-            round = await turn.ConfigureAwait(false);
-            if (round?.TryShare(copy) == true)
-            {
-                return;
+                copy.BeginFrom(shared);
             }
         }
-
-        // The entity's holder may be waiting for what this attempt, or its round, holds.
-        bool yields = (_hold.DurationMs > 0 || round is not null) && Caller.Upgraded.Own(copy.Key);
-        await copy.LoadAsync(Caller, _hold, yields, _deadline, _cancellation).ConfigureAwait(false);
-        if (copy.HasYielded)
+        else if (copy.Row is null)
         {
-            // The body goes on, so that the next attempt knows all its entities.
-            HasYielded = true;
-            Seat?.Offer.TrySetResult(null);
-            EntityRow row = await Caller.LoadAsync(copy.Key, _deadline.Remaining, _cancellation).ConfigureAwait(false);
-            copy.Begin(Caller, row);
+            await Loads.LoadAsync(copy, Copies).ConfigureAwait(false);
         }
-    }
 
-    /// <summary>Joins the lane at the first hot entity. From then on every entity waits for the turn, since the round may have changed it.</summary>
-    private Seat? SeatFor(ByteString key)
-    {
-        TransactionLane lane = _entities.Caller.Lane;
-        lock (_copies)
+        await Loads.RequireUnusedKeyAsync().ConfigureAwait(false);
+        lock (Copies.Gate)
         {
-            if (Seat is null && MayJoinLane && !_hasEnded
-                && EarlierKeys.Prepend(key).FirstOrDefault(lane.HotKeys.Contains) is { } hot)
-            {
-                Seat = new Seat(hot, [.. Keys, .. EarlierKeys], _deadline);
-                lane.Join(Seat);
-            }
-
-            return Seat;
+            copy.Commit ??= type.NewCommit(copy.Row!.Version);
         }
     }
 }

@@ -40,6 +40,12 @@ public interface ITransactionalStateMachine : IReplicatedStateMachine
     internal bool PassesLaterLocks(ReadOnlySpan<byte> query) => false;
 
     /// <summary>
+    /// The start of a key that stands for all keys which begin so; empty if there is none. A query may name such a
+    /// <em>scope</em> as its key. A part that checks the query then keeps all those keys, absent ones too, as they are.
+    /// </summary>
+    internal ReadOnlySpan<byte> ScopeOf(ReadOnlySpan<byte> key) => [];
+
+    /// <summary>
     /// Returns the result that a command will have at its transaction's commit, if that is certain without applying
     /// it and is no objection; otherwise null. No other command of the part has the same key.
     /// </summary>

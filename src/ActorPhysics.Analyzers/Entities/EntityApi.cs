@@ -30,7 +30,8 @@ internal static class EntityApi
     /// <summary>For an AskAsync on an EntityRef, the Get that returned the handle. Null if that is not known.</summary>
     public static IInvocationOperation? GetBefore(IInvocationOperation ask, SourceCode code) =>
         ask.TargetMethod.Name == "AskAsync" && ask.Owner() is Ref or Http && ask.Receiver() is { } handle
-        && code.Origin(handle) is IInvocationOperation { TargetMethod: { Name: "Get", Arity: 1 } } get && get.Owner() is Client or Transaction
+        && code.Origin(handle) is IInvocationOperation { TargetMethod: { Name: "Get", Arity: 1 } } get
+        && get.Owner() is Client or Transaction or Actions
             ? get
             : null;
 

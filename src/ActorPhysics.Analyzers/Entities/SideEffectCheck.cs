@@ -12,7 +12,7 @@ internal sealed class SideEffectCheck(SourceCode code, Findings findings)
         {
             if (operation is IInvocationOperation call && IsDirectCall(call))
             {
-                string remedy = body.IsTransaction ? "Use the Get of the transaction" : "Use Send, or a transaction in the caller";
+                string remedy = body.IsTransaction ? "Use the Get of the transaction" : "Use this.Get or Send";
                 findings.Add(EntityRules.SideEffect, call.Syntax.GetLocation(), body.Name, "an EntityClient to call an entity", remedy);
             }
             else if (operation.Member() is IMethodSymbol { ContainingType: { } type } method && Writes(operation, method))

@@ -7,6 +7,7 @@ using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Nodes;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -86,7 +87,8 @@ internal static class EntitiesCommand
 
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
             var caller = new EntityCaller(client);
-            Reply<ReadOnlyMemory<byte>> loaded = await caller.Space.ReadAsync(key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Load = true }), cancellation: cancellation);
+            Reply<ReadOnlyMemory<byte>> loaded = await caller.Space.ReadAsync(
+                EntityEnvelope.PlaceOf(key),  EntityRequests.Encode(new EntityRequest { Key = key, Load = true }), cancellation: cancellation);
             if (EntityRow.Parser.ParseFrom(loaded.Result.Span) is { Version: not 0 } row)
             {
                 row.Key = key;

@@ -8,8 +8,10 @@ namespace ActorPhysics.Client.Spaces;
 /// One query of all shards within a range. What a shard refuses, because its range is another one by now, is asked again by a newer map, and only that:
 /// in the end every point of the range was answered for exactly once.
 /// </summary>
+/// <param name="queryOf">Returns the query for a part of the range, or null to leave that part out.</param>
 internal sealed class ShardScan(
-    ActorPhysicsClient client, SpaceRoute space, ReadOnlyMemory<byte> query, ReadLevel level, TimeSpan timeout, bool waitsOutOverload)
+    ActorPhysicsClient client, SpaceRoute space, Func<KeyRange, byte[]?> queryOf, ReadLevel level, TimeSpan timeout,
+    bool waitsOutOverload)
 {
     private readonly TimeLimit _deadline = new(client.Options.Clock, timeout);
 
@@ -17,7 +19,7 @@ internal sealed class ShardScan(
     private string? _missing;
 
     /// <summary>Is asked before a shard's leader, with the time that is left. It returns null if it cannot answer.</summary>
-    public Func<Shard, TimeSpan, ValueTask<Reply<ReadOnlyMemory<byte>>?>>? LocalReplica { get; init; }
+    public Func<Shard, byte[], TimeSpan, ValueTask<Reply<ReadOnlyMemory<byte>>?>>? LocalReplica { get; init; }
 
     public async Task<IReadOnlyList<ShardAnswer>> RunAsync(KeyRange range, CancellationToken cancellation)
     {
@@ -51,16 +53,18 @@ internal sealed class ShardScan(
         ? _deadline.Remaining
         : throw new RequestTimedOutException($"{_missing ?? $"The keys of '{space.Name}' were moving between groups."} {space.LastTrouble}".TrimEnd());
 
-    private static IEnumerable<ShardPart> PartsOf(ShardMap map, List<KeyRange> open) =>
+    private IEnumerable<ShardPart> PartsOf(ShardMap map, List<KeyRange> open) =>
         from range in open
         from shard in map.Shards
         let shared = shard.Range.Intersect(range)
         where shared is not null
-        select new ShardPart(shared.Value, shard, null);
+        let query = queryOf(shared.Value)
+        where query is not null
+        select new ShardPart(shared.Value, shard, query, null);
 
     private async Task<ShardPart> AskAsync(ShardPart part, CancellationToken cancellation)
     {
-        if (LocalReplica is not null && await LocalReplica(part.Shard, Remaining).ConfigureAwait(false) is { } local)
+        if (LocalReplica is not null && await LocalReplica(part.Shard, part.Query, Remaining).ConfigureAwait(false) is { } local)
         {
             return part with { Answer = new ShardAnswer(part.Range, part.Shard, local) };
         }
@@ -68,7 +72,7 @@ internal sealed class ShardScan(
         try
         {
             Reply<ReadOnlyMemory<byte>> reply = await client
-                .ReadShardAsync(part.Shard.Group, KeyScopeCodec.Encode(part.Shard.Range), query, level, Remaining, waitsOutOverload, cancellation)
+                .ReadShardAsync(part.Shard.Group, KeyScopeCodec.Encode(part.Shard.Range), part.Query, level, Remaining, waitsOutOverload, cancellation)
                 .ConfigureAwait(false);
             return part with { Answer = new ShardAnswer(part.Range, part.Shard, reply) };
         }
@@ -80,5 +84,5 @@ internal sealed class ShardScan(
     }
 
     /// <summary>A part of the range, within one shard.</summary>
-    private sealed record ShardPart(KeyRange Range, Shard Shard, ShardAnswer? Answer);
+    private sealed record ShardPart(KeyRange Range, Shard Shard, byte[] Query, ShardAnswer? Answer);
 }

@@ -76,7 +76,9 @@ public sealed class SpaceClient
     /// <returns>The answers in the order of their ranges, which together cover <paramref name="range"/> exactly once.</returns>
     public Task<IReadOnlyList<ShardAnswer>> ReadShardsAsync(
         KeyRange range, ReadOnlyMemory<byte> query, ReadLevel level = default, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        new ShardScan(_client, Route, query, level, timeout ?? _client.Options.RequestTimeout, ScansWaitOutOverload).RunAsync(range, cancellation);
+        new ShardScan(
+            _client, Route, _ => query.ToArray(), level, timeout ?? _client.Options.RequestTimeout,
+            ScansWaitOutOverload).RunAsync(range, cancellation);
 }
 
 /// <summary>What one shard answered.</summary>

@@ -61,6 +61,9 @@ public sealed record KeyOwnership
 
     internal TakenRange? LastTaken { get; private init; }
 
+    /// <summary>Whether the keys are <see cref="PartitionKeys"/>. It follows from the machine, and is not stored.</summary>
+    internal bool HasPartitions { get; init; }
+
     /// <summary>What a group owns at its birth.</summary>
     /// <exception cref="ArgumentException">The keys are none of a space's.</exception>
     public static KeyOwnership Born(KeysAtBirth keys)
@@ -96,14 +99,17 @@ public sealed record KeyOwnership
     }
 
     /// <summary>Whether the group decides about the key.</summary>
-    public bool Owns(ReadOnlySpan<byte> key) => Owned is { } owned && owned.Contains(Kind, key);
+    public bool Owns(ReadOnlySpan<byte> key) => Owned is { } owned && owned.Contains(Kind, PlaceOf(key));
+
+    /// <summary>The bytes that choose a key's shard.</summary>
+    internal ReadOnlySpan<byte> PlaceOf(ReadOnlySpan<byte> key) => HasPartitions ? PartitionKeys.PlaceOf(key) : key;
 
     /// <summary>Where the key went, as far as the group remembers; null when it does not.</summary>
     internal GivenRange? WhereIs(ReadOnlySpan<byte> key)
     {
         for (int i = Given.Length - 1; i >= 0; i--)
         {
-            if (Given[i].Range.Contains(Kind, key))
+            if (Given[i].Range.Contains(Kind, PlaceOf(key)))
             {
                 return Given[i];
             }

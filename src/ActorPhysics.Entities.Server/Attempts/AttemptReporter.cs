@@ -5,6 +5,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Server.Scheduling;
 using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Nodes;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -97,7 +98,8 @@ internal sealed class AttemptReporter(NodeCore node, EntityCaller caller, Action
             return;
         }
 
-        foreach (List<Row> batch in rows.GroupBy(row => map.Find(row.Open.Attempt.Owner).Id).SelectMany(InBatches))
+        foreach (List<Row> batch in rows
+            .GroupBy(row => map.Find(EntityEnvelope.PlaceOf(row.Open.Attempt.Owner)).Id).SelectMany(InBatches))
         {
             _ = SendAsync(batch);
         }

@@ -8,6 +8,7 @@ using ActorPhysics.Entities.Server.Upgrade;
 using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -120,7 +121,8 @@ internal static class LaterErasures
     private static TombstoneList ReadMoving(EntityTables tables) => tables.Find(MovingKey, TombstoneList.Parser) ?? new TombstoneList();
 
     private static bool HasLeft(ReplicatedState shard, Tombstone erasure) =>
-        shard.Ownership is { Outgoing: { } leaving } keys && leaving.Range.Contains(keys.Kind, erasure.Key.Span);
+        shard.Ownership is { Outgoing: { } leaving } keys
+        && leaving.Range.Contains(keys.Kind, keys.PlaceOf(erasure.Key.Span));
 
     /// <summary>The version that a prepared transaction would give the entity; 0 if there is none.</summary>
     private static ulong UndecidedVersionOf(ReplicatedState shard, ByteString key)

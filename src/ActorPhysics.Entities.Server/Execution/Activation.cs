@@ -37,6 +37,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     private bool _isBusy;
     private Batch? _running;
     private Hold? _hold;
+    private HeldRetry? _retry;
 
     // Ends the running batch, or the hold.
     private TimerHandle _timeout;
@@ -64,7 +65,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             return true;
         }
 
-        if (_calls.Count >= MaxWaitingCalls)
+        if (_calls.Count >= MaxWaitingCalls && (_retry is null || call.Call.Load is null))
         {
             return false;
         }
@@ -109,6 +110,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
     public void TimerFired(TimerHandle timer, ulong tag)
     {
+        _running?.Transaction?.Root.Release();
         if (_running?.Abandon() is { } stuck)
         {
             // Most callers have given up by now, and their calls never reach an outcome.
@@ -132,12 +134,13 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             EndFirst(1, PeerAnswer.Failed(ResponseOutcome.Unavailable, problem));
         }
 
-        if (batch.HasFailedRead || batch.ClaimFailure is not null)
+        if (batch.HasFailedRead || batch.ClaimFailure is not null || batch.Transaction is { HasYielded: true })
         {
-            Continue();
+            EndAttempt(batch, hasCollided: batch.Transaction is { HasYielded: true });
             return;
         }
 
+        Offer? others = batch.Transaction?.End();
         ReplicaActor? replica = shard.Leader;
         bool mustStore = false;
         int rows = 0;
@@ -164,19 +167,23 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         batch.Commit.Version = Runtime.NewVersion();
         EntityRequest request = mustStore ? new() { Key = key, Commit = batch.Commit } : new() { Key = key, Check = batch.Commit };
-        if (batch.Claims is [] && rows >= DeliveryWindow.LargeRows)
+        if (batch.Claims is not [] || others is not null)
+        {
+            _ = new JointCommit(shard, request, answer => OnAnswered(batch, answer)).RunAsync(batch.Claims, others);
+        }
+        else if (rows >= DeliveryWindow.LargeRows)
         {
             shard.AskInTurn(request, rows, answer => OnAnswered(batch, answer));
         }
-        else if (batch.Claims is [])
+        else
         {
             shard.Ask(request, answer => OnAnswered(batch, answer));
         }
-        else
-        {
-            _ = ClaimingCommit.RunAsync(shard, request, batch.Claims, answer => OnAnswered(batch, answer));
-        }
     }
+
+    /// <summary>The hold of another transaction for which a load would have to wait; null if there is none.</summary>
+    public Hold? FindRival(Hold load) => _calls.Select(static each => each.Call.Load).Prepend(_hold)
+        .FirstOrDefault(each => each is { DurationMs: > 0 } && each.Transaction != load.Transaction);
 
     private static bool LacksRoom(PeerAnswer answer) =>
         answer.Outcome == ResponseOutcome.Overloaded || answer.Code == RefusalCode.QuotaReached;
@@ -240,7 +247,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             _calls.GetRange(0, count).ForEach(each => meter.CallConflicted(each.Call));
         }
 
-        Continue();
+        EndAttempt(batch, hasCollided: answer is { IsDone: true, Result.Span: [(byte)Verdict.Conflict] });
     }
 
     private void Report(PendingCall call, Outcome outcome, ReplyKind kind, Exception? fault, int stateBytes)
@@ -262,15 +269,53 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         shard.AfterPrefetch(tables => ReceiptTable.FirstReply(tables, key.Span, tables.RowOf(key.Span), origin, out _), shard.Loop, Continue);
     }
 
-    /// <summary>The hold of another transaction for which a load would have to wait; null if there is none.</summary>
-    private Hold? FindRival(Hold load) => _calls.Select(static each => each.Call.Load).Prepend(_hold)
-        .FirstOrDefault(each => each is { DurationMs: > 0 } && each.Transaction != load.Transaction);
+    private void EndAttempt(Batch batch, bool hasCollided)
+    {
+        batch.Transaction?.Root.Release();
+        if (hasCollided && batch.Transaction is { } failed)
+        {
+            _retry = new HeldRetry(this, failed, Math.Max(1, batch.Results.Count), OnRetryReady);
+        }
+
+        Continue();
+    }
+
+    private void OnRetryReady()
+    {
+        if (_hold?.Transaction == _retry!.Transaction.HoldId)
+        {
+            shard.Loop.CancelTimer(_timeout);
+            Continue();
+        }
+        else if (!_isBusy)
+        {
+            Continue();
+        }
+    }
+
+    private bool TryPutLoadFirst()
+    {
+        int place = _calls.FindIndex(static each => each.Call.Load is not null);
+        if (place > 0)
+        {
+            _calls.Insert(0, _calls[place]);
+            _calls.RemoveAt(place + 1);
+        }
+
+        return place >= 0;
+    }
 
     private void Continue()
     {
         (_isBusy, _running, _hold) = (true, null, null);
-        while (_calls.Count > 0)
+        while (_calls.Count > 0 || _retry is { IsReady: false })
         {
+            if (_retry is { IsReady: false } && !TryPutLoadFirst())
+            {
+                _isBusy = false;
+                return;
+            }
+
             if (_calls[0].Run?.TryGiveWay(_calls, shard.Loop.Now) == true)
             {
                 continue;
@@ -322,6 +367,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             }
         }
 
+        _retry?.Transaction.Root.Release();
         shard.Passivate(this);
     }
 
@@ -355,29 +401,16 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
     private void Load(ReplicaActor replica)
     {
-        var query = new EntityRequest { Key = key, Load = true };
-
-        // Calls that wait are about to outdate the row. What has ended the waits of a process is not covered by its version.
-        bool needsNoQuorum = _calls is [var only] && UnconfirmedLoads.AreAllowedBy(only.Call.Load)
-            && Runtime.Types.Find(key.Span) is { IsProcess: false };
-        if (needsNoQuorum && ReplicaPeeks.TryRead(replica, query) is { } row)
-        {
-            shard.CountRead();
-            OnLoaded(new PeerAnswer(ResponseOutcome.Ok, row, ""));
-        }
-        else
-        {
-            shard.Ask(query, OnLoaded);
-        }
+        // Calls that wait are about to outdate the row.
+        bool mayBeStale = _calls is [var only] && UnconfirmedLoads.AreAllowedBy(only.Call.Load);
+        EntityLoads.Read(shard, replica, key, mayBeStale, OnLoaded);
     }
 
     private void OnLoaded(PeerAnswer answer)
     {
         Hold hold = _calls[0].Call.Load;
 
-        // Two encoded messages in a row read as one with the fields of both.
-        var version = new EntityRow { MachineVersion = shard.Leader?.Engine.State.MachineVersion ?? 0, WaitEnds = shard.WaitEndsOf(key) };
-        EndFirst(1, answer.IsDone ? answer with { Result = (byte[])[.. answer.Result.Span, .. version.ToByteArray()] } : answer);
+        EndFirst(1, answer);
         if (answer.IsDone && hold.DurationMs > 0)
         {
             _hold = hold;
@@ -403,7 +436,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             bool isCrowded = row.CalculateSize() > MaxRowBytes;
             state = Runtime.States.Load(tables, key, row);
             state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(row) };
-            while (batch.Count < _calls.Count && _calls[batch.Count] is var next && next.Call.Message is not null && MayFollow(batch, next))
+            int most = _retry?.Calls ?? int.MaxValue;
+            while (batch.Count < Math.Min(_calls.Count, most) && _calls[batch.Count] is var next && next.Call.Message is not null && MayFollow(batch, next))
             {
                 if (AwaitsFreshState(next, tables) || !MayGoOnWithRun(next, tables, row, replica.Outbox.Paused))
                 {
@@ -432,13 +466,15 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         if (batch.Count > 0)
         {
             EntityType? type = Runtime.Types.Find(key.Span);
-            _running = new Batch(Runtime, this, type, row.Version, state, batch, replica.Engine.State.MachineVersion)
+            _running = new Batch(Runtime, this, type, row, state, batch, replica.Engine.State.MachineVersion)
             {
+                Held = _retry?.Transaction,
                 Marks = marks,
                 Horizon = replica.Machine<EntityMachine>().Tables.Horizon,
                 WaitEnds = type is { IsProcess: true } ? shard.ReadWaitEnds(key) : null,
             };
             _timeout = shard.Loop.SetTimer(shard.Loop.Now + Runtime.Caller.AllowBreakpoints(HandlerRun.Limit), this, tag: 0);
+            _retry = null;
             Runtime.RunHandlers(_running.Start);
         }
 

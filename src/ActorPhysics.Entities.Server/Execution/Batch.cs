@@ -5,6 +5,8 @@ using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Server.Machine;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -15,10 +17,14 @@ namespace ActorPhysics.Entities.Server.Execution;
 /// <param name="type">Null if this build does not know it.</param>
 /// <param name="machineVersion">Of the shard's machine.</param>
 internal sealed class Batch(
-    EntityRuntime runtime, Activation owner, EntityType? type, ulong version, StoredState stored, List<PendingCall> calls, int machineVersion)
+    EntityRuntime runtime, Activation owner, EntityType? type, EntityRow head, StoredState stored,
+    List<PendingCall> calls, int machineVersion) : IEnclosingTransaction
 {
     // With one outcome of the largest size on top, a commit still fits the smallest default of limits.max-command-bytes.
     private const int FullBytes = 192 * 1024;
+
+    // The others in its batch must not make a call too wide.
+    private const int FullEntities = 500;
 
     // Later calls do not hold back the replies to earlier ones for longer.
     private static readonly TimeSpan FullTime = TimeSpan.FromMilliseconds(20);
@@ -27,6 +33,7 @@ internal sealed class Batch(
     private readonly EntityItems? _items = stored.Items;
     private volatile Attempt _running = new(calls[0], new Flow(runtime.Services.Flows, owner.Key));
     private Action? _rest;
+    private bool _hasOpenedTransaction;
 
     public Activation Owner => owner;
 
@@ -36,7 +43,7 @@ internal sealed class Batch(
 
     public EntityType? Type => type;
 
-    public Commit Commit { get; } = type?.NewCommit(version) ?? new Commit { ExpectedVersion = version };
+    public Commit Commit { get; } = type?.NewCommit(head.Version) ?? new Commit { ExpectedVersion = head.Version };
 
     /// <summary>One for each outcome in <see cref="Commit"/>. There may be fewer than calls. The size is 0 unless the state has changed.</summary>
     public List<(CallReply Reply, Exception? Fault, int StateBytes)> Results { get; } = new(calls.Count);
@@ -45,7 +52,7 @@ internal sealed class Batch(
     public StoredState State { get; private set; } = stored;
 
     /// <summary>Of <see cref="State"/>, once the shard has taken the commit.</summary>
-    public ulong Version => ReferenceEquals(State.Bytes, _bytesBefore) && State.Items?.HasEdits != true ? version : Commit.Version;
+    public ulong Version => ReferenceEquals(State.Bytes, _bytesBefore) && State.Items?.HasEdits != true ? head.Version : Commit.Version;
 
     public bool HasFailedRead => _items?.HasFailedRead == true;
 
@@ -54,10 +61,19 @@ internal sealed class Batch(
     /// <summary>The unique values that the batch takes. It then has one call.</summary>
     public UniqueClaim[] Claims { get; private set; } = [];
 
-    /// <summary>Why the first call's unique values could not be checked; null if they could.</summary>
+    /// <summary>Why the first call could not check its unique values, or read another entity; null if it could.</summary>
     public string? ClaimFailure { get; private set; }
 
     public EntityMarks Marks { get; init; }
+
+    /// <summary>Null unless an earlier attempt has collided.</summary>
+    public BatchTransaction? Held
+    {
+        init => Transaction = value;
+    }
+
+    /// <summary>Null unless a handler has called or read another entity.</summary>
+    public BatchTransaction? Transaction { get; private set; }
 
     /// <inheritdoc cref="HandlerServices.WaitEnds"/>
     public WaitEnds? WaitEnds { get; init; }
@@ -72,7 +88,7 @@ internal sealed class Batch(
     public LaneItem? ItemSettledBy(int place)
     {
         PendingCall call = calls[place];
-        bool maySettle = call.Call.Settles is not null && Claims is [];
+        bool maySettle = call.Call.Settles is not null && Claims is [] && !_hasOpenedTransaction;
         return maySettle && Commit.Outcomes[place].Reply is { } stored && (call.IsEarlyAnswer || call.IsDeliveredBy(stored))
             ? call.Call.Settles
             : null;
@@ -81,7 +97,7 @@ internal sealed class Batch(
     public void Start()
     {
         // An entity that does not exist has no version that an erasure would change.
-        if (Marks.AreRead && version == 0)
+        if (Marks.AreRead && head.Version == 0)
         {
             Commit.ExpectedErasure = Marks.Erasure?.Clock ?? 0;
         }
@@ -99,6 +115,18 @@ internal sealed class Batch(
         stuck.Call.IsStuck = true;
         runtime.Services.Flows.Blocked.Abandon(stuck.Flow, stuck.Call.Call.Message, HandlerRun.TimedOut());
         return wasUnderWay ? stuck.Call : null;
+    }
+
+    EntityTransaction IEnclosingTransaction.Open()
+    {
+        Transaction ??= new BatchTransaction(runtime, owner.Key, holdMs: 0);
+        if (!_hasOpenedTransaction)
+        {
+            _hasOpenedTransaction = true;
+            Transaction.Begin(EntityQueries.WithoutCallers(new EntityRow(head) { State = _bytesBefore }, key: []), State, Commit);
+        }
+
+        return Transaction.Root;
     }
 
     private async Task RunAsync()
@@ -128,26 +156,23 @@ internal sealed class Batch(
                 break;
             }
 
-            if (type is not null && UniqueValues.GainedBy(type, before.Bytes, State.Bytes) is [_, ..] gained)
+            EntityTransaction? inner = _running.Flow.Transaction;
+            GainedValue[] gained = type is null ? [] : UniqueValues.GainedBy(type, before.Bytes, State.Bytes);
+            string? obstacle = inner?.ReadFault?.Message ?? (calls[0].IsEarlyAnswer && (gained is not [] || inner is not null)
+                ? "a transaction cannot hold a request in its lane, so the answer must be logged first"
+                : null);
+            if (obstacle is not null || (gained is not [] && Results.Count > 0))
             {
-                if (Results.Count > 0)
-                {
-                    // It runs again, as the first of the next batch.
-                    State = before;
-                    break;
-                }
+                // A later call runs again, as the first of the next batch.
+                ClaimFailure = Results.Count == 0 ? obstacle : null;
+                State = before;
+                break;
+            }
 
-                if (calls[0].IsEarlyAnswer)
-                {
-                    ClaimFailure = "a transaction cannot hold a request in its lane, so the answer must be logged first";
-                    break;
-                }
-
-                hasLeftThread = true;
-                if (await ClaimAsync(type, gained).ConfigureAwait(false) is { } refusal)
-                {
-                    (outcome, fault, State) = (new Outcome { Reply = Outcomes.ReplyOf(refusal) }, refusal, before);
-                }
+            hasLeftThread |= gained is not [];
+            if (await ConcludeAsync(inner, outcome, fault, gained).ConfigureAwait(false) is { } refusal)
+            {
+                (outcome, fault, State) = (new Outcome { Reply = Outcomes.ReplyOf(refusal) }, refusal, before);
             }
 
             outcome.Origin = _running.Call.Origin;
@@ -156,7 +181,10 @@ internal sealed class Batch(
             bytes += outcome.CalculateSize();
             patchedBytes += outcome.HasPatch ? State.Bytes.Length : 0;
             isFull = Results.Count == calls.Count || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
-                || time.GetElapsedTime(began) >= FullTime || (hasLeftThread && !RunGoesOn());
+                || time.GetElapsedTime(began) >= FullTime || gained is not []
+                || (hasLeftThread && inner is null && !RunGoesOn());
+            isFull |= Transaction is { HasDeleted: true } || bytes + Transaction?.Bytes >= FullBytes
+                || Transaction?.Root.Copies.All.Length >= FullEntities || _running.Call.IsStuck || HasFailedRead;
             isFull |= _running.Call.Target is not null && !MessageRun.GoesOnAfter(_running.Call, outcome.Reply);
             isFull = isFull || !MessageRun.MayShareBatch(_running.Call, calls[Results.Count]);
 
@@ -230,7 +258,14 @@ internal sealed class Batch(
 
             WorkSource source = Marks.SourceOf(call.Origin);
             WaitEnds? ends = EntityMarks.EndsFor(call.Call, WaitEnds);
-            HandlerServices services = runtime.Services with { Flow = _running.Flow, Cause = call.Cause, Source = source, WaitEnds = ends };
+            HandlerServices services = runtime.Services with
+            {
+                Flow = _running.Flow,
+                Enclosing = this,
+                Cause = call.Cause,
+                Source = source,
+                WaitEnds = ends,
+            };
             StoredState given = isLate ? new StoredState(ByteString.Empty) : State;
             (Outcome outcome, StoredState after) =
                 await known.RunAsync(known.IdOf(owner.Key), given, call.Call.Message, services, now: now)
@@ -291,7 +326,7 @@ internal sealed class Batch(
         }
 
         var repair = new StateRepair(runtime.Types, call, Marks, runtime.Services.Time.GetUtcNow());
-        (Outcome outcome, StoredState after) = repair.ApplyTo(State, version);
+        (Outcome outcome, StoredState after) = repair.ApplyTo(State, head.Version);
         if (call.Repair is { IsDryRun: false, WantsPlan: false })
         {
             if (outcome.HasEffect())
@@ -324,27 +359,39 @@ internal sealed class Batch(
         return new Outcome { Reply = outcome.Reply };
     }
 
-    private async Task<RequestException?> ClaimAsync(EntityType known, GainedValue[] gained)
+    /// <summary>Takes a handler's unique values, and the changes of its calls. Returns why its outcome cannot count.</summary>
+    private async ValueTask<RequestException?> ConcludeAsync(
+        EntityTransaction? inner, Outcome outcome, Exception? fault, GainedValue[] gained)
     {
         try
         {
-            UniqueClaim[] claims = await runtime.Claims.ClaimAsync(known, owner.Key, gained).ConfigureAwait(false);
-            if (Array.Find(claims, claim => claim.Holders.Count > 0) is { } taken)
+            UniqueClaim[] claims = gained is []
+                ? []
+                : await runtime.Claims.ClaimAsync(type!, owner.Key, gained).ConfigureAwait(false);
+            if (!_hasOpenedTransaction)
             {
-                return UniqueValues.RefusalOf(taken);
+                UniqueClaim? taken = Array.Find(claims, claim => claim.Holders.Count > 0);
+                Claims = taken is null ? claims : [];
+                return taken is null ? null : UniqueValues.RefusalOf(taken);
             }
 
-            Claims = claims;
+            if (fault is null && outcome.Reply.Kind == ReplyKind.Done)
+            {
+                Transaction!.Add(inner, new HandlerResult(outcome, State, claims));
+                return null;
+            }
         }
-        catch (EntityException undecidable)
+        catch (RequestException refusal) when (refusal is EntityException or RefusedException)
         {
-            return undecidable;
+            Transaction?.Root.Copies.TryConcludeFailure(inner?.Copies);
+            return refusal;
         }
-        catch (Exception fault)
+        catch (Exception unread)
         {
-            ClaimFailure = $"a unique index could not be read: {fault.Message}";
+            ClaimFailure = $"a unique index could not be read: {unread.Message}";
         }
 
+        Transaction?.Root.Copies.TryConcludeFailure(inner?.Copies);
         return null;
     }
 

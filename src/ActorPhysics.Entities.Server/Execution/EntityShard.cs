@@ -91,6 +91,14 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
             return null;
         }
 
+        if (call.Load is { PassesQueue: true } load && activation?.FindRival(load) is null
+            && !FirstRaise.IsLacking(replica))
+        {
+            bool mayBeStale = replica.Prefetcher is null;
+            EntityLoads.Read(this, replica, call.Key, mayBeStale, row => runtime.Replies.Respond(pending, row));
+            return null;
+        }
+
         activation ??= _activations[call.Key] = new Activation(this, call.Key);
         return activation.TryAdd(pending) ? null : new RequestRefusal(ResponseOutcome.Overloaded, "too many calls wait for the entity");
     }

@@ -122,11 +122,12 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
 
     /// <exception cref="ActorPhysics.Entities.EntityException">The type or id is malformed.</exception>
     /// <exception cref="FormatException">The type is none that an application can have.</exception>
-    public static ByteString KeyOf(string? type, string? id) => ByteString.CopyFromUtf8($"{RequireType(type)}/{Names.Require(id, "id")}");
+    public static ByteString KeyOf(string? type, string? id) =>
+        PrefixOf(type, Names.RequirePartition(RequireType(type), Names.Require(id, "id")));
 
     /// <inheritdoc cref="KeyOf"/>
     public static ByteString PrefixOf(string? type, string? start) =>
-        string.IsNullOrEmpty(start) ? ByteString.CopyFromUtf8($"{RequireType(type)}/") : KeyOf(type, start);
+        ByteString.CopyFromUtf8($"{RequireType(type)}/{(string.IsNullOrEmpty(start) ? "" : Names.Require(start, "id"))}");
 
     /// <exception cref="FormatException">The text is no state.</exception>
     public static ByteString ParseState(string json)

@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Queries;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Protocol.Transactions;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -49,7 +50,7 @@ internal sealed class ValueSwap(EntityRepairer repairer, EntityLine[] lines, Can
         }
 
         EntityCaller caller = repairer.Caller;
-        List<TransactionStep> steps = [.. plans.Select(each => UniqueValues.StepOf(each.Key, each.Value.Commit))];
+        List<TransactionStep> steps = [.. plans.Select(each => EntitySteps.Commit(each.Key, each.Value.Commit))];
         steps.AddRange(UniqueValues.StepsOfLocks(claims, () => caller.Runtime.NextId() | 1));
         return steps is [] || await caller.Transactions.ExecuteAsync(steps, caller.Client.Options.RequestTimeout, cancellation)
             .ConfigureAwait(false) switch

@@ -130,6 +130,11 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     public int VersionOfCommand(ReadOnlySpan<byte> command) =>
         EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) ? EntityRequests.VersionOf(request) : 1;
 
+    public int VersionOfQuery(ReadOnlySpan<byte> query) =>
+        TryGetQueryKey(query, out ReadOnlySpan<byte> key) && !EntityEnvelope.ScopeOf(key).IsEmpty
+            ? EntityVersions.Release07
+            : 1;
+
     public MachineOutcome Query(ReadOnlySpan<byte> query, IBufferWriter<byte> answer)
     {
         if (!EntityRequests.TryRead(query, isQuery: true, out EntityRequest? request))
@@ -143,10 +148,15 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         }
 
         IMessage message = EntityQueries.Answer(Tables, request);
-        if (message is ScanPage page)
+        if (request.Scan is { IsCheck: true })
+        {
+            message = ScanRules.ToCheck((ScanPage)message);
+        }
+        else if (message is ScanPage page)
         {
             page.Time = _timeOfQuery.UnixMilliseconds;
             page.Clock = Tables.Clock;
+            page.LastDecided = Tables.LastDecided(request.Scan.Prefix.Span);
         }
 
         message.WriteTo(answer);
@@ -260,9 +270,12 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
     public string? ObjectionIn(ReadOnlySpan<byte> command, ReadOnlySpan<byte> result) => result is [(byte)Verdict.Done] ? null : "The entity has changed.";
 
     public bool MayRead(ReadOnlySpan<byte> query, ReadOnlySpan<byte> key) =>
-        EntityRequests.TryRead(query, isQuery: true, out EntityRequest? request) && request.Scan is { PassesLocks: false } scan && key.StartsWith(scan.Prefix.Span);
+        EntityEnvelope.TryGetLockedPrefix(query, out ReadOnlySpan<byte> prefix) && key.StartsWith(prefix);
 
-    bool ITransactionalStateMachine.PassesLaterLocks(ReadOnlySpan<byte> query) => !TryGetQueryKey(query, out _);
+    bool ITransactionalStateMachine.PassesLaterLocks(ReadOnlySpan<byte> query) =>
+        !TryGetQueryKey(query, out _) || EntityEnvelope.TryGetLockedPrefix(query, out _);
+
+    ReadOnlySpan<byte> ITransactionalStateMachine.ScopeOf(ReadOnlySpan<byte> key) => EntityEnvelope.ScopeOf(key);
 
     /// <summary>
     /// Earlier versions voted by a trial, in which one command's expiries could change another's verdict.
@@ -289,7 +302,8 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         IStateCapture keys;
         if (Transit.Moving is null)
         {
-            keys = store.Partition(key => range.Contains(kind, EntityKeys.EntityOf(key)), from: [EntityKeys.FirstMovingTable]);
+            keys = store.Partition(
+                key => range.Contains(kind, EntityLayout.Instance.OwnerOf(key)), from: [EntityKeys.FirstMovingTable]);
             Tables.Recount();
         }
         else
@@ -352,7 +366,7 @@ internal sealed class EntityMachine(StateStore store, Func<ulong>? testClock = n
         {
             if (passed == before)
             {
-                return new SpaceKey([.. EntityKeys.EntityOf(cursor.Key)]);
+                return new SpaceKey([.. EntityLayout.Instance.OwnerOf(cursor.Key)]);
             }
         }
 

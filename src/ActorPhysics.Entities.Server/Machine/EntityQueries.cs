@@ -3,6 +3,7 @@ using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Backups;
 using ActorPhysics.Entities.Server.Machine.Collections;
+using ActorPhysics.Entities.Server.Machine.Erasures;
 using ActorPhysics.Entities.Server.Machine.Events;
 using ActorPhysics.Entities.Server.Machine.Feed;
 using ActorPhysics.Entities.Server.Machine.Indexes;
@@ -34,6 +35,7 @@ internal static class EntityQueries
         Operation.Items => ItemRows.Read(tables, request.Key.Span, request.Items),
         Operation.Receipt => ReceiptTable.Find(tables, request.Key.Span, request.Receipt.Span) ?? new Receipt(),
         Operation.TicketStatus => GateMessages.StatusOf(tables, request.Key, request.TicketStatus),
+        Operation.Scan when request.Scan.Keys.Count > 0 => ReadKeys(tables, request.Scan),
         Operation.Scan when request.Scan.ListsOwners => RewindListing.ReadOwners(tables, request.Scan),
         Operation.Scan => Scan(tables, request.Scan),
         Operation.Report => TypeReports.Read(tables, request.Report),
@@ -60,6 +62,12 @@ internal static class EntityQueries
     {
         TypeRow? type = tables.FindType(scan.Prefix.Span);
         var page = new ScanPage { HasAllStamps = IndexValues.AreStampsComplete(type), Stamps = { type?.Stamps ?? [] } };
+        if (scan.HasChangedSince)
+        {
+            ChangeFeed.ReadChanges(tables, scan, page);
+            return page;
+        }
+
         bool isIndexed = scan.Index.Length > 0;
         if (isIndexed && type is { Entities: > 0 } && IndexValues.FindIndex(type, scan.Index) is var index and not { BuildFrom.IsEmpty: true })
         {
@@ -94,6 +102,29 @@ internal static class EntityQueries
             {
                 page.HasMore = true;
                 page.PassedThrough = ByteString.CopyFrom(entity);
+            }
+        }
+
+        return page;
+    }
+
+    private static ScanPage ReadKeys(EntityTables tables, Scan scan)
+    {
+        var page = new ScanPage();
+        int bytes = 0;
+        foreach (ByteString key in scan.Keys.Where(key => key.Span.SequenceCompareTo(scan.After.Span) > 0))
+        {
+            page.HasMore = bytes >= PageBytes;
+            if (page.HasMore)
+            {
+                break;
+            }
+
+            EntityRow row = scan.ListsOwners ? tables.Rows.ReadHead(key.Span) : tables.RowOf(key.Span);
+            if (row.Version != 0 || (scan.ListsOwners && Tombstones.Find(tables, key.Span) is not null))
+            {
+                page.Rows.Add(WithoutCallers(scan.ListsOwners ? new EntityRow() : row, key.Span));
+                bytes += key.Length + page.Rows[^1].State.Length;
             }
         }
 

@@ -23,6 +23,9 @@ internal sealed class EntityTables
 
     private const ulong MaxCountedPauseMs = 60_000;
 
+    // Not replicated. Whatever is missing here happened before the tables were opened.
+    private readonly Dictionary<TypeRow, ulong> _lastDecided = new(ReferenceEqualityComparer.Instance);
+    private readonly ulong _openedAt;
     private ulong _lastTime;
     private bool _isCatalogChanged;
     private QueueCounts? _queues;
@@ -52,6 +55,7 @@ internal sealed class EntityTables
         {
             RaiseClocks(clocks.Span);
             FeedBytes = BinaryPrimitives.ReadInt64BigEndian(clocks.Span[24..]);
+            _openedAt = Clock;
         }
     }
 
@@ -233,6 +237,18 @@ internal sealed class EntityTables
     public TypeRow ChangeType(TypeRow other) => ChangeType(IndexRows.PrefixOf(other).Span);
 
     public EntityRow RowOf(ReadOnlySpan<byte> entity) => Rows.Read(entity);
+
+    /// <summary>A clock after which no transaction of several shards has changed an entity of the type.</summary>
+    public ulong LastDecided(ReadOnlySpan<byte> entity) =>
+        FindType(entity) is { } type ? _lastDecided.GetValueOrDefault(type, _openedAt) : _openedAt;
+
+    public void NoteDecided(ReadOnlySpan<byte> entity)
+    {
+        if (FindType(entity) is { } type)
+        {
+            _lastDecided[type] = Clock;
+        }
+    }
 
     public T? Find<T>(ReadOnlySpan<byte> key, MessageParser<T> parser)
         where T : class, IMessage<T> => Store.TryGet(key, out ReadOnlyMemory<byte> value) ? parser.ParseFrom(value.Span) : null;

@@ -33,13 +33,7 @@ internal sealed class LocalReadWaiter(EntityCaller caller)
         new(answer.Result, answer.Coordinate, default, answer.Frontier, ConsistencyLevel.StrongRead, answer.Proof, 0);
 
     /// <summary>By the client's map, which the leader's answer corrects if it is stale.</summary>
-    public GroupId OwnerOf(ByteString key)
-    {
-        lock (caller.Client.GetCore().Gate)
-        {
-            return caller.Space.Route.Cache.Find(key.Span).GetValueOrDefault();
-        }
-    }
+    public GroupId OwnerOf(ByteString key) => caller.FindGroup(key).GetValueOrDefault();
 
     public async ValueTask<TResult?> RunAsync<TResult>(LocalRead<TResult> read, TimeSpan timeout, CancellationToken cancellation)
         where TResult : class

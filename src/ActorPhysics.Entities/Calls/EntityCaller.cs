@@ -3,6 +3,7 @@ using ActorPhysics.Client;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Activities;
@@ -41,6 +42,8 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     public TransactionLane Lane => LazyInitializer.EnsureInitialized(ref field, () => new TransactionLane(this));
 
     public UpgradedShards Upgraded => LazyInitializer.EnsureInitialized(ref field, () => new UpgradedShards(this));
+
+    public ShardPages Pages => LazyInitializer.EnsureInitialized(ref field, () => new ShardPages(this));
 
     /// <summary>Whether this is a node's own client, so that its transactions run the nodes' code.</summary>
     public bool IsOfNode { get; init; }
@@ -176,32 +179,13 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     {
         if (Local is { } local
             && request.OperationCase is Operation.Load or Operation.Items or Operation.History or Operation.Receipt
-            or Operation.Check)
+            or Operation.Check or Operation.Scan)
         {
             return QueryLocallyFirstAsync(local, request, new TimeLimit(Clock, timeout), cancellation);
         }
 
         RequestKind kind = EntityRequests.IsCommand(request) ? RequestKind.Command : RequestKind.Read;
         return Submit(kind, request.Key, request, timeout, cancellation);
-    }
-
-    /// <summary>Asks all shards a query without a key.</summary>
-    public Task<IReadOnlyList<ShardAnswer>> ScanAsync(byte[] query, ReadLevel level, TimeSpan timeout, CancellationToken cancellation)
-    {
-        ILocalReader? local = level == ReadLevel.Strong ? Local : null;
-        var scan = new ShardScan(client, Space.Route, query, level, timeout, waitsOutOverload: true)
-        {
-            LocalReplica = local is null ? null : (shard, left) => local.TryScanAsync(shard, query, left, cancellation),
-        };
-        return scan.RunAsync(KeyRange.All, cancellation);
-    }
-
-    public async Task<(KeyRange Range, ScanPage Page)[]> ScanAsync(
-        Scan scan, ReadLevel level, TimeSpan timeout, CancellationToken cancellation)
-    {
-        byte[] query = EntityRequests.Encode(new EntityRequest { Scan = scan });
-        IReadOnlyList<ShardAnswer> answers = await ScanAsync(query, level, timeout, cancellation).ConfigureAwait(false);
-        return [.. answers.Select(static each => (each.Range, ScanPage.Parser.ParseFrom(each.Reply.Result.Span)))];
     }
 
     /// <summary>A linearizable read of an entity's row, past its activation.</summary>
@@ -253,12 +237,21 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
     /// <summary>Waits for the space, which a new cluster has yet to create.</summary>
     public Task<ShardMap> MapAsync(TimeSpan timeout, CancellationToken cancellation) => client.MapOfAsync(Space.Route, isFresh: false, timeout, cancellation, isPatient: true);
 
+    /// <summary>By the client's map, which may be stale. Null until it has one.</summary>
+    public GroupId? FindGroup(ByteString key)
+    {
+        lock (client.GetCore().Gate)
+        {
+            return Space.Route.Cache.Find(EntityEnvelope.PlaceOf(key.Span));
+        }
+    }
+
     public ValueTask<Reply<ReadOnlyMemory<byte>>> Submit(
         RequestKind kind, ByteString key, IMessage payload, TimeSpan timeout, CancellationToken cancellation,
         ReadLevel? level = null)
     {
         PendingRequest request = client.Prepare(kind, default, EntityRequests.Encode(payload), timeout);
-        (request.Space, request.Key, request.IsPatient) = (Space.Route, key.Memory, true);
+        (request.Space, request.Key, request.IsPatient) = (Space.Route, EntityEnvelope.PlaceOf(key), true);
         request.ReadLevel = level ?? request.ReadLevel;
         return client.GetCore().Submit(request, cancellation);
     }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;
 
@@ -17,17 +18,19 @@ internal abstract class EntityFeedCheck(FeedSource source, ByteString tag) : Fee
     public static KeyRange RangeOf(HashPoint point) =>
         KeyRange.TryCreate(KeyPoint.At(point), KeyPoint.At(new HashPoint(unchecked(point.Value + 1)))) ?? KeyRange.All;
 
+    /// <summary>It begins with the point by which the entity is sharded. In a partition, the key's hash follows.</summary>
     public static ByteString SubjectOf(ByteString key)
     {
-        Span<byte> hash = stackalloc byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64BigEndian(hash, HashPoint.Of(key.Span).Value);
-        return ByteString.CopyFrom(hash);
+        Span<byte> hashes = stackalloc byte[2 * sizeof(ulong)];
+        BinaryPrimitives.WriteUInt128BigEndian(
+            hashes, new UInt128(HashPoint.Of(EntityEnvelope.PlaceOf(key.Span)).Value, HashPoint.Of(key.Span).Value));
+        return ByteString.CopyFrom(EntityEnvelope.HasPartition(key) ? hashes : hashes[..sizeof(ulong)]);
     }
 
     /// <summary>The first entry of the anchor's entity from the anchor's clock on, or the mark of a cliff.</summary>
     protected async Task<FeedEntry?> FindAsync(FeedAnchor anchor, CancellationToken cancellation)
     {
-        if (anchor is not { Subject.Length: sizeof(ulong), Clock: > 0 })
+        if (anchor is not { Subject.Length: >= sizeof(ulong), Clock: > 0 })
         {
             return null;
         }

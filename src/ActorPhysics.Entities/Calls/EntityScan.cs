@@ -4,6 +4,7 @@ using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Moments;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Serialization.Stored;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -20,6 +21,9 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
 
     /// <summary>Null to read each shard as it is by then.</summary>
     public IShardView? View { get; init; }
+
+    /// <summary>Narrows each scan to one partition of its type. Null for none.</summary>
+    public ByteString? Scope { get; init; }
 
     /// <summary>What the shards have answered last.</summary>
     public (KeyRange Range, ScanPage Page)[] LastPages { get; private set; } = [];
@@ -68,7 +72,8 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     {
         // Beyond the first page that was cut short, rows may be missing. After a merge a shard also answers for other ranges.
         ByteString? end = pages.Where(each => each.Page.HasMore).Select(each => EndOf(each.Page)).Min(KeyOrder);
-        List<EntityRow> rows = [.. pages.SelectMany(each => each.Page.Rows.Where(row => each.Range.Contains(kind, row.Key.Span)))
+        List<EntityRow> rows = [.. pages.SelectMany(each => each.Page.Rows
+                .Where(row => each.Range.Contains(kind, EntityEnvelope.PlaceOf(row.Key.Span))))
             .Where(row => end is null || KeyOrder.Compare(PlaceOf(row), end) <= 0).DistinctBy(row => row.Key).OrderBy(PlaceOf, KeyOrder)];
         return (rows, end);
     }
@@ -77,10 +82,11 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     public async Task<(KeyRange Range, ScanPage Page)[]> ReadShardsAsync(Scan scan, CancellationToken cancellation)
     {
         await caller.MapAsync(_deadline.Remaining, cancellation).ConfigureAwait(false);
+        scan = Scope is not null && scan.Prefix.Length < Scope.Length ? new Scan(scan) { Prefix = Scope } : scan;
         while (true)
         {
             (KeyRange Range, ScanPage Page)[] pages = await (View?.ScanAsync(scan, _deadline, cancellation)
-                ?? caller.ScanAsync(scan, ReadLevel.Strong, _deadline.Remaining, cancellation)).ConfigureAwait(false);
+                ?? caller.Pages.ScanAsync(scan, ReadLevel.Strong, _deadline.Remaining, cancellation)).ConfigureAwait(false);
             if (!Array.Exists(pages, each => each.Page.IsIndexIncomplete))
             {
                 RowsReceived += pages.Sum(each => each.Page.Rows.Count + each.Page.Outdated.Count);
@@ -111,7 +117,8 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
         }
     }
 
-    private static ByteString PlaceOf(EntityRow row) => row.Position.IsEmpty ? row.Key : row.Position;
+    public static ByteString PlaceOf(EntityRow row) => row.Position.IsEmpty ? row.Key : row.Position;
 
-    private static ByteString EndOf(ScanPage page) => page.PassedThrough.IsEmpty ? PlaceOf(page.Rows[^1]) : page.PassedThrough;
+    /// <summary>The last key or position that a page with more to come speaks of.</summary>
+    public static ByteString EndOf(ScanPage page) => page.PassedThrough.IsEmpty ? PlaceOf(page.Rows[^1]) : page.PassedThrough;
 }

@@ -45,20 +45,20 @@ internal sealed class ReadGate
     /// <summary>Whether a row was left out, so that a page may be short and its end may be a key that the caller must not see.</summary>
     public bool HasHidden { get; private set; }
 
-    /// <summary>The transaction whose body is reading; null if there is none.</summary>
+    /// <summary>The transaction whose body or handler is reading; null if there is none.</summary>
     public static EntityTransaction? RunningTransaction =>
         Flow.Current is { Transaction: { } transaction, HasEnded: false } && !IsInFilter.Value ? transaction : null;
 
     /// <summary>
-    /// A commit cannot check that no other entity has come to match, so two transactions could break a rule.
+    /// Beyond a partition, a commit cannot check that no other entity has come to match.
     /// </summary>
     public static void RequireOutsideTransaction()
     {
         if (RunningTransaction is not null)
         {
             throw new InvalidOperationException(
-                "This read cannot be part of a transaction: only GetAsync of the transaction's own client can. Make it "
-                + "before TransactAsync, and get the entities that it has found again inside.");
+                "This read cannot be part of a transaction. A get can, and so can a query after InPartition, on the "
+                + "transaction's own client. Make it before the transaction, and get its results again inside.");
         }
     }
 

@@ -3,6 +3,7 @@ using ActorPhysics.Client.Streams;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;
@@ -82,7 +83,9 @@ internal sealed class EventFeedCheck(FeedSource source, ByteString type) : Entit
     {
         byte[] query = EntityRequests.Encode(new EntityRequest { Key = key, History = new ReadHistory { After = number - 1 } });
         Reply<ReadOnlyMemory<byte>> reply =
-            await Source.Space.ReadAsync(key.Memory, query, ReadLevel.Strong, Source.Timeout, cancellation).ConfigureAwait(false);
+            await Source.Space
+                .ReadAsync(EntityEnvelope.PlaceOf(key), query, ReadLevel.Strong, Source.Timeout, cancellation)
+                .ConfigureAwait(false);
         return HistoryPage.Parser.ParseFrom(reply.Result.Span) is { HasErasedClock: true } page ? page.ErasedClock : null;
     }
 

@@ -124,7 +124,8 @@ internal sealed class EventOrder
             transaction.Follow(_unitOf[cause]);
         }
 
-        transaction.MayLackCause |= read.ChangedAt != 0 && !IsReadThrough(read.KeyHash, through);
+        ulong point = read.HasPlaceHash ? read.PlaceHash : read.KeyHash;
+        transaction.MayLackCause |= read.ChangedAt != 0 && !IsReadThrough(point, through);
     }
 
     /// <summary>In a space that is sharded by key, a hash does not tell the shard, so the furthest one stands for it.</summary>

@@ -44,11 +44,11 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>The holder of the turn, if it took it by <see cref="BorrowTurn"/>. Only the holder sets it.</summary>
     public Thread? Borrower { get; set; }
 
-    /// <summary>Runs each continuation that was posted to the flow, in place of a plain call. Set it before <see cref="Start"/>.</summary>
+    /// <summary>Runs each continuation that was posted to the flow, in place of a plain call.</summary>
     public Action<SendOrPostCallback, object?>? ContinuationRunner { get; set; }
 
-    /// <summary>Null unless it is a transaction's body.</summary>
-    public EntityTransaction? Transaction { get; init; }
+    /// <summary>Null unless it is a transaction's body, or a handler that has called or read another entity.</summary>
+    public EntityTransaction? Transaction { get; set; }
 
     /// <summary>Marks the threads that the flow occupies. Set it before <see cref="Start"/>.</summary>
     public GuardedRun? Guarded { get; set; }

@@ -86,7 +86,8 @@ public static class EntityRequests
             Operation.TicketStatus => hasKey && IsValid(request.TicketStatus),
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
             Operation.DetailsBefore => hasKey && request.DetailsBefore >= 0,
-            Operation.Scan => request.Key.IsEmpty && IsValid(request.Scan),
+            Operation.Scan => IsValid(request.Scan)
+                && (request.Key.IsEmpty || request.Key.Span.SequenceEqual(EntityEnvelope.ScopeOf(request.Scan.Prefix.Span))),
             Operation.Report => request is { Key.IsEmpty: true, Report.Now: < MaxTime } && IsKey(request.Report.Prefix.Span),
             Operation.Unsettled => request.Key.IsEmpty && request.Unsettled.From.Span.SequenceCompareTo(request.Unsettled.End.Span) < 0,
             Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },
@@ -115,7 +116,9 @@ public static class EntityRequests
 
     /// <summary>The first version of the machine that can apply a valid command.</summary>
     internal static int VersionOf(EntityRequest command) =>
-        OwedMarks.AreIn(command) ? EntityVersions.Release07 : ReleasedCommands.VersionOf(command);
+        OwedMarks.AreIn(command) || EntityEnvelope.HasPartition(command.Key)
+            ? EntityVersions.Release07
+            : ReleasedCommands.VersionOf(command);
 
     /// <summary>Null if the bytes are no valid call.</summary>
     internal static EntityCall? ReadCall(ReadOnlySpan<byte> encoded) =>
@@ -169,6 +172,7 @@ public static class EntityRequests
 
     private static bool IsValid(Scan scan) =>
         scan is { Limit: > 0 and <= MaxPageRows, Index.Length: <= MaxNameBytes, Value.Length: <= MaxNameBytes } && IsKey(scan.Prefix.Span)
+        && scan.Keys.Count <= MaxPageRows && scan.Keys.All(key => IsKey(key.Span))
         && scan.OutdatedStamps.Count <= MaxPageRows && scan.OutdatedStamps.All(stamp => stamp.Length <= MaxNameBytes)
         && (scan.Range is null || scan is { Index: [OrderedMark, ..], Range: { From.Length: <= MaxPositionBytes, To.Length: <= MaxPositionBytes } });
 

@@ -26,7 +26,7 @@ internal static class OwedMarks
     }
 
     public static bool AreIn(Outcome outcome) =>
-        outcome.Missed is not null || outcome.Replaces is not null
+        outcome.Missed is not null || outcome.Replaces is not null || outcome.ChangesOthers
             || (outcome.Sends.Count > 0 && outcome.Sends.Any(HasMark));
 
     /// <summary>

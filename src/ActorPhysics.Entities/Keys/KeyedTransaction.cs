@@ -136,9 +136,7 @@ internal sealed class KeyedTransaction<T>(
             }
         }
 
-        ByteString key = ReceiptRules.KeyOfTransaction(_slot);
-        var request = new EntityRequest { Key = key, Commit = new Commit { Outcomes = { outcome } } };
-        return TransactionStep.Do(entities.Caller.Space, key.Memory, EntityRequests.Encode(request));
+        return EntitySteps.Commit(ReceiptRules.KeyOfTransaction(_slot), new Commit { Outcomes = { outcome } });
     }
 
     /// <summary>A transaction with large replies still commits. Only its repeat then lacks a result.</summary>

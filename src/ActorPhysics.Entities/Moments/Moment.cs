@@ -4,6 +4,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
@@ -18,7 +19,7 @@ internal sealed class Moment(EntityCaller caller, LogTime time) : IShardView
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     // A shard drops a moment that it has not been asked for in ten seconds.
-    private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(2);
 
     // No entity has this type.
     private static readonly Scan Probe =
@@ -27,6 +28,8 @@ internal sealed class Moment(EntityCaller caller, LogTime time) : IShardView
     private long _renewedAt = caller.Clock.GetTimestamp();
 
     public LogTime Time => time;
+
+    private bool NeedsRenewal => caller.Clock.GetElapsedTime(Volatile.Read(ref _renewedAt)) >= RenewalInterval;
 
     /// <summary>
     /// Finds the first moment that has all acknowledged changes, and for which all shards can answer.
@@ -39,7 +42,7 @@ internal sealed class Moment(EntityCaller caller, LogTime time) : IShardView
         LogTime latest = await times.ReadLatestAsync(cancellation).ConfigureAwait(false);
         return await FindAsync(caller, latest, ProbeAsync, deadline, cancellation).ConfigureAwait(false);
 
-        Task ProbeAsync(ReadLevel level) => caller.ScanAsync(Probe, level, deadline.Remaining, cancellation);
+        Task ProbeAsync(ReadLevel level) => caller.Pages.ScanAsync(Probe, level, deadline.Remaining, cancellation);
     }
 
     /// <summary>Returns the first moment from this time on at which the probe succeeds.</summary>
@@ -65,20 +68,29 @@ internal sealed class Moment(EntityCaller caller, LogTime time) : IShardView
         }
     }
 
-    public Task<(KeyRange Range, ScanPage Page)[]> ScanAsync(
+    public async Task<(KeyRange Range, ScanPage Page)[]> ScanAsync(
         Scan scan, TimeLimit deadline, CancellationToken cancellation)
     {
-        Volatile.Write(ref _renewedAt, caller.Clock.GetTimestamp());
-        return ReadAsync(
-            level => caller.ScanAsync(scan, level, deadline.Remaining, cancellation), deadline, cancellation);
+        if (scan.Keys.Count == 0 && !EntityEnvelope.HasPartition(scan.Prefix))
+        {
+            Volatile.Write(ref _renewedAt, caller.Clock.GetTimestamp());
+        }
+        else if (NeedsRenewal)
+        {
+            await RenewAsync(deadline, cancellation).ConfigureAwait(false);
+        }
+
+        return await ReadAsync(
+            level => caller.Pages.ScanAsync(scan, level, deadline.Remaining, cancellation), deadline, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="IShardView.ScanAsync"/>
     public async Task<EntityRow> LoadAsync(ByteString key, TimeLimit deadline, CancellationToken cancellation)
     {
-        if (caller.Clock.GetElapsedTime(Volatile.Read(ref _renewedAt)) >= RenewalInterval)
+        if (NeedsRenewal)
         {
-            await ScanAsync(Probe, deadline, cancellation).ConfigureAwait(false);
+            await RenewAsync(deadline, cancellation).ConfigureAwait(false);
         }
 
         var load = new EntityRequest { Key = key, Load = true };
@@ -89,8 +101,12 @@ internal sealed class Moment(EntityCaller caller, LogTime time) : IShardView
         return EntityRow.Parser.ParseFrom(row.Result.Span);
     }
 
+    /// <summary>Has all shards keep the moment, also those that nothing has been read from.</summary>
+    public Task RenewAsync(TimeLimit deadline, CancellationToken cancellation) =>
+        ScanAsync(Probe, deadline, cancellation);
+
     /// <summary>Waits for a replica that has yet to reach the moment, or to learn a transaction's fate.</summary>
-    private async Task<T> ReadAsync<T>(
+    public async Task<T> ReadAsync<T>(
         Func<ReadLevel, Task<T>> read, TimeLimit deadline, CancellationToken cancellation)
     {
         while (true)

@@ -9,28 +9,39 @@ internal static class OneMoment
     // A long read outlasts the timeout, which is for each of its batches.
     private const int FewestTries = 3;
 
-    /// <summary>Reads the present if the shards stand still meanwhile, and otherwise a moment that they keep.</summary>
+    // The wait for a moment is as long as many short reads.
+    private const int TriesOfPresent = 3;
+
+    /// <summary>Reads the present if that does not change meanwhile, and otherwise a moment that the shards keep.</summary>
+    /// <inheritdoc cref="Present.ConfirmAsync" path="/param"/>
     /// <inheritdoc cref="ReadPastAsync" path="/exception"/>
     public static async Task<T> ReadAsync<T>(
-        EntityCaller caller, TimeSpan timeout, Func<IShardView, Task<T>> read, CancellationToken cancellation)
+        EntityCaller caller, TimeSpan timeout, bool isPage, Func<IShardView, Task<T>> read, CancellationToken cancellation)
     {
-        try
+        for (int tries = 1; ; tries++)
         {
-            var still = new StillShards(caller);
-            Task<T> result = read(still);
-            await ((Task)result).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-            // A failure such as "nothing matches" may come from a torn read too.
-            if (result.Exception?.InnerException is not RequestException && !result.IsCanceled)
+            var present = new Present(caller);
+            try
             {
-                await still.ConfirmAsync(new TimeLimit(caller.Clock, timeout), cancellation).ConfigureAwait(false);
-            }
+                Task<T> result = read(present);
+                await ((Task)result).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-            return await result.ConfigureAwait(false);
-        }
-        catch (EntityException moved) when (moved.Failure == EntityFailure.Cliff)
-        {
-            return await ReadPastAsync(caller, timeout, read, cancellation).ConfigureAwait(false);
+                // A failure such as "nothing matches" may come from a torn read too.
+                if (result.Exception?.InnerException is not RequestException && !result.IsCanceled)
+                {
+                    await present.ConfirmAsync(isPage, new TimeLimit(caller.Clock, timeout), cancellation)
+                        .ConfigureAwait(false);
+                }
+
+                return await result.ConfigureAwait(false);
+            }
+            catch (EntityException moved) when (moved.Failure == EntityFailure.Cliff)
+            {
+                if (present.IsLong || tries == TriesOfPresent)
+                {
+                    return await ReadPastAsync(caller, timeout, read, cancellation).ConfigureAwait(false);
+                }
+            }
         }
     }
 

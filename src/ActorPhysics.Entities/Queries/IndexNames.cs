@@ -5,6 +5,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization.Stored;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -55,7 +56,7 @@ internal static class IndexNames
         IReadOnlyList<ShardAnswer> pages =
             await caller.Space.ReadShardsAsync(range, first, ReadLevel.Strong, timeout, cancellation).ConfigureAwait(false);
         return pages.SelectMany(page => ScanPage.Parser.ParseFrom(page.Reply.Result.Span).Rows).Select(row => row.Key)
-            .Concat(Enumerable.Range(0, MaxGuesses).Select(number => type.KeyOf($"{number}")))
-            .FirstOrDefault(key => range.Contains(kind, key.Span));
+            .Concat(Enumerable.Range(0, MaxGuesses).Select(number => type.KeyOf($"{number}:0")))
+            .FirstOrDefault(key => range.Contains(kind, EntityEnvelope.PlaceOf(key.Span)));
     }
 }

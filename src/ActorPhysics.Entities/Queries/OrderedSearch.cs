@@ -22,9 +22,9 @@ internal delegate ByteString? UnreadableRule(EntityRow row, EntityException faul
 /// </summary>
 internal sealed class OrderedSearch(
     EntityCaller caller, EntityType type, TimeSpan timeout, UnreadableRule onUnreadable, ReadGate? gate = null,
-    IShardView? view = null)
+    IShardView? view = null, ByteString? scope = null)
 {
-    private readonly EntityScan _shards = new(caller, timeout, gate) { View = view };
+    private readonly EntityScan _shards = new(caller, timeout, gate) { View = view, Scope = scope };
 
     /// <summary>Reads under this search's timeout and read filters.</summary>
     public EntityScan Shards => _shards;

@@ -2,6 +2,7 @@ using System.Text;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Wire.Machines;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Queries;
@@ -18,7 +19,9 @@ internal static class TimeAnchors
     public static ByteString Choose((KeyRange Range, ulong Time)[] shards, ShardingKind kind, ByteString entity, ByteString lockKey)
     {
         (KeyRange range, ulong latest) = shards.MaxBy(shard => shard.Time);
-        ulong own = shards.Where(shard => shard.Range.Contains(kind, entity.Span) || shard.Range.Contains(kind, lockKey.Span))
+        ulong own = shards
+            .Where(shard => shard.Range.Contains(kind, EntityEnvelope.PlaceOf(entity.Span))
+                || shard.Range.Contains(kind, lockKey.Span))
             .Max(shard => shard.Time);
         ulong lastMoment = latest - (latest % ReadMoments.StepMs);
         if (own == latest || own > lastMoment)

@@ -78,18 +78,15 @@ internal static class UniqueValues
     {
         foreach (UniqueClaim claim in claims.DistinctBy(each => each.Lock))
         {
-            yield return StepOf(
+            yield return EntitySteps.Commit(
                 claim.Lock, new Commit { ExpectedVersion = claim.LockVersion, Version = newVersion(), Outcomes = { ChangeOfLock() } });
         }
 
         foreach (ByteString anchor in claims.Select(claim => claim.TimeAnchor).Where(key => !key.IsEmpty).Distinct())
         {
-            yield return EntityCopy.ExpectVersion(anchor, version: 0);
+            yield return EntitySteps.Expect(EntitySteps.CheckOf(anchor, version: 0));
         }
     }
-
-    public static TransactionStep StepOf(ByteString key, Commit commit) =>
-        TransactionStep.Do(EntityEnvelope.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
 
     /// <param name="locks">As they were at some time before this call.</param>
     private static async Task<UniqueClaim[]> SearchAsync(

@@ -72,6 +72,11 @@ internal sealed class EntityCopy(ByteString key)
                 return;
             }
 
+            if (row.MachineVersion < EntityVersions.Release07 && EntityEnvelope.HasPartition(key))
+            {
+                throw new EntityException(EntityFailure.IncompatibleState, "Partitions need release 0.7.0 on all nodes.");
+            }
+
             caller.Upgraded.OnLoaded(key, row);
             Begin(caller, row);
         }
@@ -94,6 +99,36 @@ internal sealed class EntityCopy(ByteString key)
         State = state;
         Row = row;
     }
+
+    /// <summary>Begins with the present state of another copy.</summary>
+    public void BeginFrom(EntityCopy shared)
+    {
+        Begin(shared.Row!, shared.State);
+        LastRecorder = shared.LastRecorder;
+        Claimed = shared.Claimed is null ? null : new(shared.Claimed, StringComparer.Ordinal);
+        IsAwaited = false;
+    }
+
+    /// <summary>Takes over what a copy that began from this one has done.</summary>
+    public void Continue(EntityCopy later, bool keepsEachState)
+    {
+        State = later.State;
+        Claimed = later.Claimed;
+        foreach (Outcome outcome in later.Commit!.Outcomes)
+        {
+            if (keepsEachState)
+            {
+                Commit!.Outcomes.Add(outcome);
+            }
+            else
+            {
+                Add(outcome);
+            }
+        }
+    }
+
+    public bool HasChangedSince(StoredState earlier) =>
+        State.Bytes != earlier.Bytes || (State.Items is { HasEdits: true } edited && edited != earlier.Items);
 
     /// <summary>A hold that is not released ends by itself.</summary>
     public async Task<bool> TryReleaseAsync(EntityCaller caller, Hold hold)
@@ -177,7 +212,7 @@ internal sealed class EntityCopy(ByteString key)
     {
         if (Commit!.Outcomes.Count == 0)
         {
-            return ExpectVersion(key, Commit.ExpectedVersion);
+            return EntitySteps.Expect(EntitySteps.CheckOf(key, Commit.ExpectedVersion));
         }
 
         ByteString state = Row!.State;
@@ -188,21 +223,16 @@ internal sealed class EntityCopy(ByteString key)
         }
 
         Commit.Version = runtime.NextId() | 1;
-        return TransactionStep.Do(EntityEnvelope.Name, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = Commit }));
+        return EntitySteps.Commit(key, Commit);
     }
 
     /// <summary>Makes the check of an entity that was only read by a linearizable read, without the log.</summary>
     public async Task<bool> IsCurrentAsync(EntityCaller caller, TimeLimit limit, CancellationToken cancellation)
     {
         Reply<ReadOnlyMemory<byte>> verdict = await caller
-            .AskShardAsync(CheckOf(key, Commit!.ExpectedVersion), limit.Remaining, cancellation).ConfigureAwait(false);
+            .AskShardAsync(EntitySteps.CheckOf(key, Commit!.ExpectedVersion), limit.Remaining, cancellation)
+            .ConfigureAwait(false);
         return verdict.Result.Span is [(byte)Verdict.Done];
-    }
-
-    public static TransactionStep ExpectVersion(ByteString key, ulong version)
-    {
-        EntityRequest check = CheckOf(key, version);
-        return TransactionStep.Expect(EntityEnvelope.Name, key.Memory, EntityRequests.Encode(check), [(byte)Verdict.Done]);
     }
 
     /// <summary>The transaction's own time limit ends its body, and so this wait.</summary>
@@ -220,9 +250,6 @@ internal sealed class EntityCopy(ByteString key)
             throw new RequestTimedOutException($"The transaction could not read the items of '{key.ToStringUtf8()}'.");
         }
     }
-
-    private static EntityRequest CheckOf(ByteString key, ulong version) =>
-        new() { Key = key, Check = new Commit { ExpectedVersion = version } };
 
     /// <summary>It gives up ahead of the transaction's own time limit, whose message would not name the import.</summary>
     private static async ValueTask<Reply<ReadOnlyMemory<byte>>> SendAsync(

@@ -9,6 +9,11 @@ namespace ActorPhysics.Entities.Transactions;
 /// </summary>
 internal static class Holds
 {
+    private const double ShortestMs = 500;
+
+    /// <summary>How long to hold, if the attempt before took this time.</summary>
+    public static uint DurationMsAfter(TimeSpan attempt) => (uint)(ShortestMs + (4 * attempt.TotalMilliseconds));
+
     /// <param name="copies">In the order of their keys.</param>
     /// <param name="load">Loads and holds a copy. If told to yield, it may set <see cref="EntityCopy.HeldBy"/>.</param>
     public static async Task TakeAsync(

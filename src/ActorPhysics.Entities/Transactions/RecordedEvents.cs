@@ -2,6 +2,7 @@ using System.Text;
 using ActorPhysics.Client;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -24,6 +25,10 @@ internal sealed class RecordedEvents
             _calls.Add((copy, outcome));
         }
     }
+
+    /// <summary>Appends the events of a handler's calls.</summary>
+    public void AddAll(RecordedEvents inner, Func<ByteString, EntityCopy> copyOf) =>
+        _calls.AddRange(inner._calls.Select(call => (copyOf(call.Copy.Key), call.Outcome)));
 
     /// <summary>A reader follows one entity type, so each type's events are counted apart.</summary>
     /// <param name="seen">The entities that the transaction has read.</param>
@@ -52,8 +57,21 @@ internal sealed class RecordedEvents
         _calls.Clear();
     }
 
-    private static StateRead ReadOf(EntityCopy copy) =>
-        new() { KeyHash = HashPoint.Of(copy.Key.Span).Value, ChangedAt = copy.Row!.ChangedAt, Transaction = copy.LastRecorder };
+    private static StateRead ReadOf(EntityCopy copy)
+    {
+        var read = new StateRead
+        {
+            KeyHash = HashPoint.Of(copy.Key.Span).Value,
+            ChangedAt = copy.Row!.ChangedAt,
+            Transaction = copy.LastRecorder,
+        };
+        if (EntityEnvelope.HasPartition(copy.Key))
+        {
+            read.PlaceHash = HashPoint.Of(EntityEnvelope.PlaceOf(copy.Key.Span)).Value;
+        }
+
+        return read;
+    }
 
     private static string TypeOf(EntityCopy copy) => Encoding.UTF8.GetString(EntityRequests.TypeOf(copy.Key.Span));
 }

@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Transactions;
 internal static class RemoteHandlers
 {
     /// <summary>Throws what the handler threw.</summary>
-    public static async Task<(Outcome Outcome, StoredState After, UniqueClaim[] Claims)> RunAsync(
+    public static async Task<HandlerResult> RunAsync(
         EntityCaller caller, EntityCopy copy, Message message, TimeLimit limit, CancellationToken cancellation)
     {
         StoredState before = copy.State;
@@ -39,6 +39,6 @@ internal static class RemoteHandlers
         EntityItems? items = state.IsEmpty || outcome is { Erases: true, Collections.Count: 0 } ? null
             : outcome.Collections.Count == 0 ? before.Items
             : EntityItems.Of(result.Collections, version, read => EntityCopy.ReadItemsAsync(caller, copy.Key, read));
-        return (outcome, new StoredState(state, Items: items), [.. result.Claims]);
+        return new(outcome, new StoredState(state, Items: items), [.. result.Claims]);
     }
 }

@@ -4,21 +4,6 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Transactions;
 
-/// <summary>What an attempt wants to commit.</summary>
-/// <param name="Copies">Those that its handlers have seen.</param>
-/// <param name="Receipt">Null without an idempotency key.</param>
-internal sealed record Offer(EntityCopy[] Copies, TransactionStep? Receipt)
-{
-    public bool IsEmpty => Copies is [] && Receipt is null;
-
-    /// <summary>
-    /// Whether linearizable reads can confirm it. No version comes twice, so one that is read again has been current
-    /// all along. That does not hold for an absent entity, which thus must be the only one.
-    /// </summary>
-    public bool NeedsNoLog => Receipt is null && Array.TrueForAll(
-        Copies, copy => copy.Commit!.Outcomes.Count == 0 && (copy.Commit.ExpectedVersion != 0 || Copies.Length == 1));
-}
-
 /// <summary>One attempt's place in the <see cref="TransactionLane"/>. Each of its tasks is completed once, by whoever comes first.</summary>
 /// <param name="hotKey">The entity for which it waits.</param>
 /// <param name="keys">All that it had asked for by then, also in the attempt before.</param>

@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Transactions;
 internal readonly struct TransactionClaims(EntityCaller caller, SortedDictionary<string, EntityCopy> copies)
 {
     // The versions of rows are odd, or 0.
-    private const ulong ImpossibleVersion = 2;
+    public const ulong ImpossibleVersion = 2;
 
     /// <summary>Makes the locks part of the transaction, or else the entity that has a value.</summary>
     /// <exception cref="RefusedException">A value is taken.</exception>

@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
@@ -18,9 +19,31 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
     public InvalidOperationException Ended() =>
         new(body.WasGivenUp ? Flow.GivenUpMessage : "The transaction has ended. Use its handles only inside its body, and await every call.");
 
-    public async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(
-        EntityType type, ByteString key, StoredState state, Message message, EntityRow row)
+    public async Task<HandlerResult> RunAsync(
+        EntityTransaction transaction, Flow flow, EntityType type, EntityCopy copy, StoredState state, Message message)
     {
+        // A handler's call is trusted as its message is.
+        HandlerServices services = entities.Services with
+        {
+            Flow = flow,
+            Enclosing = transaction,
+            Cause = transaction.Outer is null ? HandlerCause.Client : HandlerCause.Message,
+            Source = new WorkSource(HasIds: true),
+            WaitEnds = copy.Row!.WaitEnds,
+        };
+        (Outcome outcome, StoredState after) = await RunAsync(services, type, state, message).ConfigureAwait(false);
+        GainedValue[] gained = UniqueValues.GainedBy(type, state.Bytes, after.Bytes);
+        Task<UniqueClaim[]> search =
+            UniqueValues.ClaimAsync(entities.Caller, type, copy.Key, gained, transaction.Loads.Deadline.Remaining);
+        return new HandlerResult(outcome, after, await transaction.ReadOuterAsync(search).ConfigureAwait(false));
+    }
+
+    private async ValueTask<(Outcome Outcome, StoredState After)> RunAsync(
+        HandlerServices services, EntityType type, StoredState state, Message message)
+    {
+        Flow flow = services.Flow!;
+        ByteString key = flow.Entity!;
+
         // The handler may block the body's own thread, so its limit ends the whole body. A shorter timeout does that anyway.
         TimeSpan longest = entities.Caller.AllowBreakpoints(HandlerRun.Limit);
 #pragma warning disable MA0042 // DisposeAsync waits for the callback, and this method may continue inside it.
@@ -36,7 +59,6 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
             await Host.SwitchThread();
         }
 
-        var flow = new Flow(Host, key);
         lock (_running)
         {
             _running.Add(body.HasEnded ? throw Ended() : (flow, message));
@@ -44,12 +66,11 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 
         try
         {
-            HandlerServices services = entities.Services with { Flow = flow, Source = new WorkSource(HasIds: true), WaitEnds = row.WaitEnds };
             ValueTask<(Outcome, StoredState)> HandleAsync() => type.RunAsync(type.IdOf(key), state, message, services);
             return await (
                 entities.Caller.Meter?.MeasureAsync(key, message, entities.Caller.Clock, HandleAsync) ?? HandleAsync()).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is not (RefusedException or EntityException))
+        catch (Exception fault) when (fault is not (RefusedException or EntityException) && fault != flow.Transaction?.ReadFault)
         {
             throw Failed(fault);
         }

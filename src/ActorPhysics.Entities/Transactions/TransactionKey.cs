@@ -119,8 +119,7 @@ internal sealed partial class TransactionKey : ITransactionKey
             }
         }
 
-        ByteString key = ReceiptRules.KeyOfTransaction(_shared.Receipt);
-        return TransactionStep.Do(_caller.Space, key.Memory, EntityRequests.Encode(new EntityRequest { Key = key, Commit = commit }));
+        return EntitySteps.Commit(ReceiptRules.KeyOfTransaction(_shared.Receipt), commit);
     }
 
     private static ByteString? TenantsReceiptOf(EntityCaller caller, ByteString shared) => caller.Tenants.TenantIn(RequestValues.All) is { } tenant

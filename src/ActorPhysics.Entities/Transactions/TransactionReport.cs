@@ -29,7 +29,7 @@ internal sealed class TransactionReport(EntityCaller caller) : IDisposable
     /// </summary>
     public void OnAttemptEnded(EntityTransaction attempt)
     {
-        EntityCopy[] copies = attempt.Copies;
+        EntityCopy[] copies = attempt.Copies.All;
         Name = attempt.Name ?? Name;
         if (_attempts > 0)
         {

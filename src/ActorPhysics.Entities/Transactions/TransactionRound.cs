@@ -54,9 +54,7 @@ internal sealed class TransactionRound(EntityCaller caller)
         {
             if (_copies.TryGetValue(copy.Key, out EntityCopy? own))
             {
-                copy.Begin(own.Row!, own.State);
-                copy.LastRecorder = own.LastRecorder;
-                copy.IsAwaited = false;
+                copy.BeginFrom(own);
             }
 
             return own is not null;
@@ -101,8 +99,7 @@ internal sealed class TransactionRound(EntityCaller caller)
     }
 
     private bool IsOutdated(EntityCopy copy) => _copies.TryGetValue(copy.Key, out EntityCopy? own)
-        && (own.Row!.Version != copy.Row!.Version || own.State.Bytes != copy.FirstState.Bytes
-            || (own.State.Items is { HasEdits: true } edited && edited != copy.FirstState.Items));
+        && (own.Row!.Version != copy.Row!.Version || own.HasChangedSince(copy.FirstState));
 
     private void Merge(EntityCopy copy)
     {

@@ -22,7 +22,6 @@ namespace ActorPhysics.Entities.Transactions;
 internal sealed class TransactionRunner<T>(
     EntityClient entities, Func<EntityTransaction, Task<T>> body, ITransactionKey? key, CancellationToken cancellation)
 {
-    private const double ShortestHoldMs = 500;
     private const int MaxAttemptsInLane = 8;
     private const int MaxTimeoutsInLane = 2;
 
@@ -60,7 +59,7 @@ internal sealed class TransactionRunner<T>(
     private async Task<T> RunAttemptsAsync(TransactionReport report)
     {
         EntityTransaction attempt = BeginAttempt(UnconfirmedLoads.NewHold(Caller.Runtime), earlierKeys: []);
-        EntityCopy[] held = [];
+        ByteString[] held = [];
         int timeouts = 0;
         for (int number = 1; ; number++)
         {
@@ -72,10 +71,10 @@ internal sealed class TransactionRunner<T>(
             long began = Caller.Clock.GetTimestamp();
             try
             {
-                await attempt.HoldAllAsync(held).ConfigureAwait(false);
+                await attempt.Loads.HoldAllAsync(Array.ConvertAll(held, attempt.Copies.Open), _deadline).ConfigureAwait(false);
                 bool isOnCallersThread = key is null && number == 1;
                 (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt, isOnCallersThread).ConfigureAwait(false);
-                if (await attempt.FirstReply.ConfigureAwait(false) is { } late)
+                if (await attempt.Loads.FirstReply.ConfigureAwait(false) is { } late)
                 {
                     return Repeat(late);
                 }
@@ -95,21 +94,25 @@ internal sealed class TransactionRunner<T>(
             }
 
             // Transactions with holds of their own pass one by one. If one slow round sent all that way, the lane would starve behind them.
-            timeouts += attempt.Seat is { HasTimedOut: true } ? 1 : 0;
+            timeouts += attempt.Loads.Seat is { HasTimedOut: true } ? 1 : 0;
+            ByteString[] keys = Array.ConvertAll(attempt.Copies.All, static copy => copy.Key);
             bool usesLane = number < MaxAttemptsInLane && timeouts < MaxTimeoutsInLane
-                && attempt is { MayJoinLane: true, Seat: not { MustRunAlone: true } }
-                && Array.Exists(attempt.Keys, Caller.Lane.HotKeys.Contains);
-            held = usesLane ? [] : attempt.Copies;
-            uint holdMs = usesLane ? 0 : (uint)(ShortestHoldMs + (4 * Caller.Clock.GetElapsedTime(began).TotalMilliseconds));
+                && attempt.Loads is { MayJoinLane: true, Seat: not { MustRunAlone: true } }
+                && Array.Exists(keys, Caller.Lane.HotKeys.Contains);
+            held = usesLane ? [] : keys;
+            uint holdMs = usesLane ? 0 : Holds.DurationMsAfter(Caller.Clock.GetElapsedTime(began));
             var hold = new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs, Name = report.Name };
-            attempt = BeginAttempt(hold, usesLane ? attempt.Keys : []);
+            attempt = BeginAttempt(hold, usesLane ? keys : []);
         }
     }
 
     /// <summary>Runs the body on the replies of an earlier run. No entity is read or changed.</summary>
     public async Task<(T? Result, ExceptionDispatchInfo? Failure)> ReplayAsync(CallJournal journal)
     {
-        var attempt = new EntityTransaction(entities, new Hold(), _deadline, cancellation) { Journal = journal };
+        var attempt = new EntityTransaction(entities, new CopyLoader(Caller, new Hold(), () => _deadline, cancellation))
+        {
+            Journal = journal,
+        };
         try
         {
             return await RunBodyAsync(attempt, isOnCallersThread: false).ConfigureAwait(false);
@@ -121,13 +124,15 @@ internal sealed class TransactionRunner<T>(
     }
 
     /// <summary>An attempt that holds entities must not wait in the lane, whose round may wait for them.</summary>
-    private EntityTransaction BeginAttempt(Hold hold, ByteString[] earlierKeys) =>
-        new(entities, hold, _deadline, cancellation)
+    private EntityTransaction BeginAttempt(Hold hold, ByteString[] earlierKeys)
+    {
+        var loads = new CopyLoader(Caller, hold, () => _deadline, cancellation)
         {
             MayJoinLane = hold.DurationMs == 0,
             EarlierKeys = earlierKeys,
-            Journal = key?.NewJournal(),
         };
+        return new EntityTransaction(entities, loads) { Journal = key?.NewJournal() };
+    }
 
     /// <param name="mayGoAhead">Whether to return null at once for a key that looks unused. The attempt then waits for the read.</param>
     private async Task<CallReply?> FindFirstReplyAsync(EntityTransaction attempt, bool mayGoAhead)
@@ -137,9 +142,9 @@ internal sealed class TransactionRunner<T>(
             return null;
         }
 
-        attempt.FirstReply = key.FirstReplyAsync(_deadline.Remaining, cancellation);
+        attempt.Loads.FirstReply = key.FirstReplyAsync(_deadline.Remaining, cancellation);
         bool goesAhead = mayGoAhead && await key.LooksUnusedAsync(_deadline.Remaining, cancellation).ConfigureAwait(false);
-        return goesAhead && !attempt.FirstReply.IsCompleted ? null : await attempt.FirstReply.ConfigureAwait(false);
+        return goesAhead && !attempt.Loads.FirstReply.IsCompleted ? null : await attempt.Loads.FirstReply.ConfigureAwait(false);
     }
 
     /// <summary>Returns the offer that has committed; null if the body must run again.</summary>
@@ -153,17 +158,17 @@ internal sealed class TransactionRunner<T>(
                 failure.Throw();
             }
 
-            if (attempt.HasYielded)
+            if (attempt.Loads.HasYielded)
             {
                 return null;
             }
 
             offer = OfferOf(attempt, result, failure);
-            return offer.IsEmpty || await TryCommitAsync(offer, attempt.Seat).ConfigureAwait(false) ? offer : null;
+            return offer.IsEmpty || await TryCommitAsync(offer, attempt.Loads.Seat).ConfigureAwait(false) ? offer : null;
         }
         catch (Exception fault) when (MayComeFromStaleRead(fault, wasOffered: offer is not null))
         {
-            if (await attempt.HasStaleReadsAsync().ConfigureAwait(false))
+            if (await attempt.Loads.HasStaleReadsAsync(attempt.Copies.All).ConfigureAwait(false))
             {
                 return null;
             }
@@ -189,10 +194,7 @@ internal sealed class TransactionRunner<T>(
             _ = StartAsync(flow, async () => result = await body(attempt).ConfigureAwait(true), isOnCallersThread);
             await flow.WaitAsync().ConfigureAwait(false);
 
-            // The other half is left for the commit.
-            var patience = new TimeLimit(Caller.Clock, TimeLimit.Finite(_deadline.Remaining) / 2);
-            await attempt.Calls.WaitForLeftTasksAsync(patience, Caller.Clock, cancellation).ConfigureAwait(false);
-            attempt.Calls.ThrowUnseenFailure();
+            await attempt.RequireAwaitedAsync().ConfigureAwait(false);
             return (result, null);
         }
         catch (Exception fault)
@@ -237,7 +239,7 @@ internal sealed class TransactionRunner<T>(
     {
         EntityCopy[] seen = attempt.End(keepsChanges: failure is null);
         EntityCopy.LinkErasures(seen);
-        return new Offer(seen, key?.ToStep(attempt, seen, failure?.SourceException, () => Encode(result)));
+        return new Offer(seen, key?.ToStep(attempt, seen, failure?.SourceException, () => Encode(result)), attempt.Queries);
     }
 
     private async Task<bool> TryCommitAsync(Offer offer, Seat? seat)
@@ -258,16 +260,12 @@ internal sealed class TransactionRunner<T>(
 
     private async Task<TransactionOutcome?> CommitAloneAsync(Offer offer)
     {
-        if (offer.NeedsNoLog)
+        if (await offer.TryConfirmAsync(Caller, _deadline, cancellation).ConfigureAwait(false) is { } isCurrent)
         {
-            bool[] areCurrent = await Task
-                .WhenAll(offer.Copies.Select(copy => copy.IsCurrentAsync(Caller, _deadline, cancellation)))
-                .ConfigureAwait(false);
-            return areCurrent.Contains(false) ? null : Confirmed;
+            return isCurrent ? Confirmed : null;
         }
 
-        List<TransactionStep> steps = [.. offer.Copies.Select(copy => copy.ToStep(Caller.Runtime))];
-        steps.AddRange(offer.Receipt is null ? [] : [offer.Receipt]);
+        List<TransactionStep> steps = offer.ToSteps(Caller.Runtime);
         TransactionOutcome outcome = await Caller.Transactions.ExecuteAsync(steps, _deadline.Remaining, cancellation).ConfigureAwait(false);
         if (outcome.Fate == TransactionFate.Aborted)
         {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
@@ -12,24 +13,15 @@ namespace ActorPhysics.Entities.Transactions;
 /// </summary>
 internal sealed class UpgradedShards(EntityCaller caller)
 {
-    private readonly HashSet<GroupId> _groups = [];
+    private readonly ConcurrentDictionary<GroupId, bool> _groups = [];
 
-    public bool Own(ByteString key)
-    {
-        lock (caller.Client.GetCore().Gate)
-        {
-            return caller.Space.Route.Cache.Find(key.Span) is { } group && _groups.Contains(group);
-        }
-    }
+    public bool Own(ByteString key) => caller.FindGroup(key) is { } group && _groups.ContainsKey(group);
 
     public void OnLoaded(ByteString key, EntityRow row)
     {
-        lock (caller.Client.GetCore().Gate)
+        if (row.MachineVersion >= EntityVersions.Release07 && caller.FindGroup(key) is { } group)
         {
-            if (row.MachineVersion >= EntityVersions.Release07 && caller.Space.Route.Cache.Find(key.Span) is { } group)
-            {
-                _groups.Add(group);
-            }
+            _groups.TryAdd(group, true);
         }
     }
 }

@@ -136,7 +136,10 @@ internal sealed class EntityType
     /// <summary>What all its keys begin with.</summary>
     public ByteString Prefix { get; }
 
-    public ByteString KeyOf(string id) => ByteString.CopyFromUtf8($"{Name}/{Names.RequireId(id)}");
+    public ByteString KeyOf(string id) => PrefixOf(Names.RequirePartition(Name, id));
+
+    /// <summary>What the keys of the ids with this start begin with.</summary>
+    public ByteString PrefixOf(string start) => ByteString.CopyFromUtf8($"{Name}/{Names.RequireId(start)}");
 
     public string IdOf(ByteString key) => Encoding.UTF8.GetString(key.Span[(Name.Length + 1)..]);
 

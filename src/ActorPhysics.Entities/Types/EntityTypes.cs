@@ -43,7 +43,7 @@ internal sealed class EntityTypes
 
     public EntityType Add(Type entity, string name)
     {
-        RequireName(name);
+        RequireTypeName(name);
         return _all.Find(each => each.Name == name || each.Class == entity) is { } taken
             ? throw new ArgumentException($"{taken.Class.Name} is registered as '{taken.Name}' already.", nameof(name))
             : Describe(entity, name);
@@ -51,7 +51,7 @@ internal sealed class EntityTypes
 
     public void AddRemoved(string name)
     {
-        RequireName(name);
+        RequireTypeName(name);
         Removed.Add(name);
     }
 
@@ -91,7 +91,7 @@ internal sealed class EntityTypes
     /// <param name="state">Null if no state is read.</param>
     public EntityType Require(string name, Type? state = null)
     {
-        RequireName(name);
+        RequireTypeName(name);
         try
         {
             return HasOnlyContracts
@@ -123,7 +123,15 @@ internal sealed class EntityTypes
         HasOnlyContracts ? $"This client has no entity classes, so it needs the name of the type for {what}, as in Get(\"order\", id)." :
         $"No entity type for {what} is registered in this build. Call AddEntity. Registered are: {string.Join(", ", _all.Select(type => type.Name).DefaultIfEmpty("none"))}.");
 
-    private static void RequireName(string name, string subject = "an entity type")
+    private static void RequireTypeName(string name)
+    {
+        foreach (string part in name?.Split('@', 2) ?? [""])
+        {
+            RequireName(part, "an entity type");
+        }
+    }
+
+    private static void RequireName(string name, string subject)
     {
         if (name is not { Length: > 0 and <= LongestName }
             || !name.All(each => char.IsAsciiLetterLower(each) || char.IsAsciiDigit(each) || each is '-' or '.'))

@@ -34,8 +34,31 @@ internal sealed class HandlerRun(
     public async ValueTask<ByteString> InvokeAsync()
     {
         _flow.Start(RunAsync);
-        await _flow.WaitAsync().ConfigureAwait(false);
-        return _reply;
+        try
+        {
+            await _flow.WaitAsync().ConfigureAwait(false);
+            await (_flow.Transaction?.RequireAwaitedAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+            return _reply;
+        }
+        finally
+        {
+            await (_flow.Transaction?.EndInnerAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns the transaction of the handler's calls to other entities. Call it after <see cref="Enter()"/>.</summary>
+    public EntityTransaction OpenTransaction()
+    {
+        if (services.Enclosing is { } enclosing)
+        {
+            return _flow.Transaction ?? enclosing.Open().BeginInner(_flow);
+        }
+
+        // A local read so leaves the call to the leader.
+        _flow.HasUsedClient = true;
+        throw new InvalidOperationException(services.Entities is null
+            ? "An EntityTester has only one entity. Test a handler that calls others on a test cluster."
+            : "This handler calls other entities, which it cannot do in a front end's transaction. Call it directly.");
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
+using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Wire.Protos.Entities;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -30,6 +31,9 @@ internal sealed record HandlerServices(IServiceProvider? Application, TimeProvid
     public EntityClient? Entities { get; init; }
 
     public HandlerCause Cause { get; init; }
+
+    /// <summary>Null where the handler cannot call other entities.</summary>
+    public IEnclosingTransaction? Enclosing { get; init; }
 
     public WorkSource Source { get; init; }
 

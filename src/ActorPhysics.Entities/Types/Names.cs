@@ -24,6 +24,21 @@ internal static class Names
         ? throw new EntityException(EntityFailure.InvalidRequest, "The entity's id has '%2F', which ASP.NET Core does not decode in a path. Pass an id with a slash in the query, or by a route with {*id}.")
         : id!;
 
+    public static bool HasPartitions(string type) => type.Contains('@', StringComparison.Ordinal);
+
+    /// <exception cref="EntityException">The type has partitions, and the id names none.</exception>
+    public static string RequirePartition(string type, string id)
+    {
+        if (HasPartitions(type) && id is [_, ..] && id.Split(':', 2) is not [[_, ..], [_, ..]])
+        {
+            throw new EntityException(
+                EntityFailure.InvalidRequest,
+                $"An id of '{type}' is its partition, a colon and a name, as in \"7:1234\". '{id}' is not.");
+        }
+
+        return id;
+    }
+
     /// <summary>The runtime's own rows have types that begin with '$'.</summary>
     public static bool IsOfApplicationType(string name) => !name.StartsWith('$') && !name.Contains('/', StringComparison.Ordinal);
 

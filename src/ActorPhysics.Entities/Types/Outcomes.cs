@@ -20,7 +20,7 @@ internal static class Outcomes
     public static bool HasEffect(this Outcome outcome) =>
         outcome is not { ChangeCase: Outcome.ChangeOneofCase.None, CancelsCalls: false, PutBack: null, Steering: Steering.None, Settles: null }
         || outcome is { KeepsReceipt: true } or { ReleasesAnswers: not null } or { Resends: not null } or { Missed: not null }
-        || outcome.Replaces is not null
+        || outcome.Replaces is not null || outcome.ChangesOthers
         || outcome is not { SkipsPeriods: false, MadeUpThrough: 0, AddsSkipped: false, HasStateClock: false, ImportedAsOf: 0 }
         || outcome.Timers.Count + outcome.Sends.Count + outcome.Collections.Count + outcome.Events.Count + outcome.ChangedTogether.Count > 0;
 

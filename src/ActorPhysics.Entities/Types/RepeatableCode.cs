@@ -6,7 +6,7 @@ namespace ActorPhysics.Entities.Types;
 internal static class RepeatableCode
 {
     private const string Handler =
-        "A handler may run more than once, so it cannot call an entity directly. Use Send, or a transaction in the caller.";
+        "A handler may run more than once, so it cannot call an entity through a client. Use this.Get or Send.";
     private const string Transaction =
         "A transaction may run more than once, so it cannot call an entity directly. Use the Get of the transaction.";
 

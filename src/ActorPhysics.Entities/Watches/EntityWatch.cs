@@ -1,10 +1,12 @@
 using System.Buffers.Text;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client.Streams;
+using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Protos.Streams;
 using Google.Protobuf;
@@ -48,7 +50,9 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         var source = new FeedSource(caller.Client, caller.Space, entities.Timeout, EntityRequests.MaxPageRows)
         {
             Encode = static request => EntityRequests.Encode(new EntityRequest { Feed = request }),
-            Range = prefix is null && kind == ShardingKind.Hash ? EntityFeedCheck.RangeOf(HashPoint.Of(watched.Span)) : KeyRange.All,
+            Range = prefix is null && kind == ShardingKind.Hash
+                ? EntityFeedCheck.RangeOf(HashPoint.Of(EntityEnvelope.PlaceOf(watched.Span)))
+                : KeyRange.All,
         };
         var check = new ChangeFeedCheck(source, watched, prefix);
         var opening = new FeedReader(source, feed, offset?.With(_history) ?? FeedOffset.Start, isLive: false) { Check = check };
@@ -56,17 +60,21 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         FeedHistory history = end.History;
         offset ??= end;
         (List<(KeyRange Range, UInt128 Position)> positions, string start) = (offset.Segments(), offset.Positions);
+        UInt128 PositionOf(ByteString key) =>
+            positions.Find(each => each.Range.Contains(kind, EntityEnvelope.PlaceOf(key.Span))).Position;
+
         while (listedThrough is not null)
         {
             (List<EntityRow> rows, listedThrough) = await ListAsync(listedThrough, cancellation).ConfigureAwait(false);
-            foreach (EntityRow row in rows.Where(row => row.ChangedAt <= positions.Find(each => each.Range.Contains(kind, row.Key.Span)).Position >> 64))
+            foreach (EntityRow row in rows.Where(row => row.ChangedAt <= PositionOf(row.Key) >> 64))
             {
                 if (!await MayShowAsync(row.Key, cancellation).ConfigureAwait(false))
                 {
                     continue;
                 }
 
-                FeedAnchor anchor = ChangeFeedCheck.AnchorOf(row.Key, row.ChangedAt, map.Find(row.Key.Span).Group.Value);
+                GroupId group = map.Find(EntityEnvelope.PlaceOf(row.Key.Span)).Group;
+                FeedAnchor anchor = ChangeFeedCheck.AnchorOf(row.Key, row.ChangedAt, group.Value);
                 history = row.ChangedAt == 0 ? history : history.With(anchor);
                 yield return (row.Key, row.State, $"{start}.{Base64Url.EncodeToString(row.Key.Span)}~{history}{cluster}");
             }
@@ -147,7 +155,7 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
     private async Task<ChangeNotifier> FindNotifierAsync(CancellationToken cancellation)
     {
         ShardMap map = await entities.Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
-        KeyRange range = prefix is null ? map.Find(watched.Span).Range : KeyRange.All;
+        KeyRange range = prefix is null ? map.Find(EntityEnvelope.PlaceOf(watched.Span)).Range : KeyRange.All;
         return entities.Caller.NotifierOf(watched, range);
     }
 

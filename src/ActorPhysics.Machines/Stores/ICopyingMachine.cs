@@ -24,7 +24,7 @@ internal interface IRowLayout
     /// <summary>From this table on, each row moves with one key of the space.</summary>
     byte FirstMovingTable { get; }
 
-    /// <summary>The key of the space that a moving row belongs to.</summary>
+    /// <summary>The bytes by which a moving row is sharded.</summary>
     ReadOnlySpan<byte> OwnerOf(ReadOnlySpan<byte> key);
 
     /// <summary>A key after this moving row's, such that all rows between the two have the same owner.</summary>

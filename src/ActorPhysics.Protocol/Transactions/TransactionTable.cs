@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
@@ -145,14 +146,16 @@ internal sealed class TransactionTable
     /// Whether a range may be handed out: no prepared part has keys in it. If one has, new prepares are turned away from the range for a while, so that the
     /// handoff's turn comes.
     /// </summary>
-    public bool TryFree(KeyRange range, ShardingKind kind, LogTime now)
+    public bool TryFree(KeyRange range, KeyOwnership keys, LogTime now)
     {
         if (Bar?.Until == LogTime.Never)
         {
             return false;
         }
 
-        bool isHeld = _prepared.Values.Any(part => part.Written.Concat(part.Read).Any(key => range.Contains(kind, key.Bytes)));
+        ShardingKind kind = keys.Kind;
+        bool isHeld = _prepared.Values.SelectMany(part => part.Written.Concat(part.Read))
+            .Any(key => range.Contains(kind, keys.PlaceOf(key.Bytes)));
         Bar = isHeld ? Bar is { } bar && bar.Range == range ? bar : new HandoffBar(range, kind, new LogTime(now.UnixMilliseconds + TransactionLimits.HandoffGraceMs)) : null;
         return !isHeld;
     }

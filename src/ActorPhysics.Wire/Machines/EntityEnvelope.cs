@@ -1,5 +1,7 @@
+using ActorPhysics.Core.Space;
 using ActorPhysics.Wire.Protobuf;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Wire.Machines;
 
@@ -17,6 +19,34 @@ internal static class EntityEnvelope
     }
 
     public static bool IsRepair(ReadOnlySpan<byte> call) => new ProtoReader(call).Count(EntityCall.RepairFieldNumber) > 0;
+
+    /// <summary>What chooses the shard of an entity's key. See <see cref="PartitionKeys"/>.</summary>
+    public static ReadOnlySpan<byte> PlaceOf(ReadOnlySpan<byte> key) => PartitionKeys.PlaceOf(key);
+
+    /// <inheritdoc cref="PlaceOf(ReadOnlySpan{byte})"/>
+    public static ReadOnlyMemory<byte> PlaceOf(ByteString key) =>
+        key.Span.Overlaps(PlaceOf(key.Span), out int start) ? key.Memory.Slice(start, PlaceOf(key.Span).Length) : key.Memory;
+
+    /// <inheritdoc cref="PartitionKeys.ScopeOf"/>
+    public static ReadOnlySpan<byte> ScopeOf(ReadOnlySpan<byte> key) => PartitionKeys.ScopeOf(key);
+
+    public static bool HasPartition(ByteString key) => !ScopeOf(key.Span).IsEmpty;
+
+    /// <summary>Finds the prefix of a scan that waits for undecided transactions, without decoding it.</summary>
+    public static bool TryGetLockedPrefix(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> prefix)
+    {
+        var reader = new ProtoReader(query);
+        int field;
+        while (reader.Next(out field) && field != EntityRequest.ScanFieldNumber)
+        {
+            reader.Skip();
+        }
+
+        ProtoReader scan = field == EntityRequest.ScanFieldNumber ? reader.Message() : default;
+        bool waits = scan.Count(Scan.PassesLocksFieldNumber) == 0;
+        prefix = scan.Next(out field) && field == Scan.PrefixFieldNumber ? scan.Bytes() : default;
+        return waits && !prefix.IsEmpty;
+    }
 
     /// <summary>Whether a query reads the state of one of the application's entities.</summary>
     public static bool IsLoad(ReadOnlySpan<byte> query) =>

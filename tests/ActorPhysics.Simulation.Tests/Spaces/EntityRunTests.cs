@@ -16,7 +16,7 @@ public sealed class EntityRunTests
         {
             "TwoActivations", "Crash", "Partition", "WallJump", "Split", "Merge", "Restored", "CallRefused", "CallInDoubt", "HandlerFailed", "KeyRepeated", "KeyReused", "Deletion",
             "TimerFired", "MessageHandled", "AnswerHandled", "TransactionCommitted", "WatchResumed", "Lookup", "ListAtOneMoment",
-            "TillsAudited",
+            "TillsAudited", "WardsAudited",
             "UniqueValueRefused", "OrderedQuery", "Erased", "EventConsumed", "QuestionAnswered", "QuestionTimedOut", "ProcessBegun", "JobStarted",
             "AttemptBooked", "KeyAtLimit", "BatchAtLimit", "ChildrenJoined", "CallsJoined",
             "EarlyAnswer", "RunAcrossShards", "RunWithinShard", "DeliveryWithinShard", "LateWorkRequeued", "PeriodMissed",
@@ -34,6 +34,19 @@ public sealed class EntityRunTests
         }
 
         Assert.Empty(missing);
+    }
+
+    [Fact]
+    public void Queries_in_transactions_of_handlers_and_callers_fit_a_serial_order()
+    {
+        foreach (ulong seed in Enumerable.Range(1, int.Parse(Environment.GetEnvironmentVariable("WARDS") ?? "12")).Select(seed => (ulong)seed))
+        {
+            SpacePlan plan = EntitySwarm.Draw(seed, (run, random) => new WardWorkload(run, random));
+            SimulationResult result = SpaceRun.Execute(plan).Outcome;
+
+            Assert.True(result.IsClean, $"seed {seed}: {result.Diagnosis} {result.Undecided}");
+            Assert.True(result.Counts.FaultKinds["WardsAudited"] > 0);
+        }
     }
 
     [Fact]

@@ -92,6 +92,29 @@ internal static class ChangeFeed
         return reply;
     }
 
+    /// <summary>Adds each state with the scan's prefix that the feed has after <see cref="Scan.ChangedSince"/>.</summary>
+    public static void ReadChanges(EntityTables tables, Scan scan, ScanPage page)
+    {
+        ulong since = scan.ChangedSince;
+
+        // An erasure takes states out of the feed.
+        page.HasMore = tables.Catalog.LastErasure > since || tables.FindType(scan.Prefix.Span)?.TrimmedThrough > since;
+        StoreCursor cursor = tables.Store.Scan(
+            KeyBounds.After(EntityKeys.Feed(since, ulong.MaxValue, [])), [(byte)EntityTable.Feed + 1]);
+        for (int bytes = 0; !page.HasMore && cursor.MoveNext(); page.HasMore = bytes >= EntityQueries.PageBytes)
+        {
+            ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
+            ByteString state = ByteString.Empty;
+            if (entity.StartsWith(scan.Prefix.Span))
+            {
+                state = StateOf(tables, cursor.Key, cursor.Value);
+                page.Rows.Add(new EntityRow { Key = ByteString.CopyFrom(entity), State = state });
+            }
+
+            bytes += cursor.Key.Length + state.Length;
+        }
+    }
+
     private static ulong CliffOf(TypeRow type, ReadFeed read, bool isType)
     {
         if (!isType)

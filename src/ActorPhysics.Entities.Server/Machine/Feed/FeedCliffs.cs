@@ -1,4 +1,5 @@
 using ActorPhysics.Core.Space;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Space;
 
@@ -57,10 +58,11 @@ internal static class FeedCliffs
 
     private static RangeCliff? Find(TypeRow type, ReadOnlySpan<byte> entity)
     {
+        ReadOnlySpan<byte> place = EntityEnvelope.PlaceOf(entity);
         for (int i = 0; i < type.Cliffs.Count; i++)
         {
             KeyRange range = RangeOf(type.Cliffs[i]);
-            if (range.Contains(range.Fits(ShardingKind.Hash) ? ShardingKind.Hash : ShardingKind.Ordered, entity))
+            if (range.Contains(range.Fits(ShardingKind.Hash) ? ShardingKind.Hash : ShardingKind.Ordered, place))
             {
                 return type.Cliffs[i];
             }

@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -9,11 +10,12 @@ namespace ActorPhysics.Entities.Server.Machine.Indexes;
 
 /// <summary>
 /// The rows of ordered indexes. The store is read forwards only, so an entity has one row for each direction. A row's <em>position</em> is its
-/// <see cref="SortKeys"/>, the entity's key and a zero. See docs/design/queries.md.
+/// <see cref="SortKeys"/>, the entity's key and a zero. An entity in a partition has two more, for queries of that
+/// partition alone. See docs/design/queries.md.
 /// </summary>
 internal static class OrderedRows
 {
-    // The table, the hash of the type and the index, and the direction.
+    // The table, the hash of the type or scope with the index, and the direction.
     private const int HeadBytes = 1 + sizeof(ulong) + 1;
 
     private const int MaxOutdatedPassed = 2048;
@@ -27,17 +29,10 @@ internal static class OrderedRows
             return;
         }
 
-        foreach (bool isDescending in (ReadOnlySpan<bool>)[false, true])
+        Move(tables, index, EntityRequests.TypeOf(entity), entity, old, current);
+        if (EntityEnvelope.ScopeOf(entity) is { IsEmpty: false } scope)
         {
-            if (old is not null)
-            {
-                tables.Store.Delete(KeyOf(index, old, entity, isDescending));
-            }
-
-            if (current is not null)
-            {
-                tables.Store.Put(KeyOf(index, current, entity, isDescending), []);
-            }
+            Move(tables, index, scope, entity, old, current);
         }
     }
 
@@ -51,7 +46,9 @@ internal static class OrderedRows
         }
 
         int passed = 0;
-        byte[] head = HeadOf(scan.Index, scan.Prefix.Span, range.IsDescending);
+        ReadOnlySpan<byte> scope = EntityEnvelope.ScopeOf(scan.Prefix.Span);
+        byte[] head =
+            HeadOf(scan.Index, scope.IsEmpty ? EntityRequests.TypeOf(scan.Prefix.Span) : scope, range.IsDescending);
         StoreCursor cursor = tables.Store.Scan([.. head, .. range.From.Span], [.. head, .. range.To.Span]);
         for (int bytes = 0; cursor.MoveNext();)
         {
@@ -62,6 +59,12 @@ internal static class OrderedRows
             }
 
             ReadOnlySpan<byte> entity = EntityKeys.EntityOf(cursor.Key);
+            if (!entity.StartsWith(scope))
+            {
+                // Its partition has the same hash.
+                continue;
+            }
+
             if (page.HasAllOutdated && StampRows.IsOutdated(tables, scan, page, entity.ToArray()))
             {
                 if (++passed > MaxOutdatedPassed)
@@ -84,19 +87,38 @@ internal static class OrderedRows
     /// <summary>Walks up an index, between two positions.</summary>
     public static StoreCursor Between(EntityTables tables, string index, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
     {
-        byte[] head = HeadOf(index, prefix, isDescending: false);
+        byte[] head = HeadOf(index, EntityRequests.TypeOf(prefix), isDescending: false);
         return tables.Store.Scan([.. head, .. from], [.. head, .. to]);
     }
 
-    /// <summary>It ends with the length of the entity's key, by which a split finds that.</summary>
-    private static byte[] KeyOf(string index, byte[] sortKey, ReadOnlySpan<byte> entity, bool isDescending) =>
-        [.. HeadOf(index, entity, isDescending), .. SortKeys.PositionOf(sortKey, entity, isDescending),
-            (byte)(entity.Length >> 8), (byte)entity.Length];
+    /// <param name="owner">The type, or a scope.</param>
+    private static void Move(
+        EntityTables tables, string index, ReadOnlySpan<byte> owner, ReadOnlySpan<byte> entity, byte[]? old,
+        byte[]? current)
+    {
+        foreach (bool isDescending in (ReadOnlySpan<bool>)[false, true])
+        {
+            byte[] head = HeadOf(index, owner, isDescending);
+            if (old is not null)
+            {
+                tables.Store.Delete(KeyOf(head, old, entity, isDescending));
+            }
 
-    private static byte[] HeadOf(string index, ReadOnlySpan<byte> entity, bool isDescending) =>
+            if (current is not null)
+            {
+                tables.Store.Put(KeyOf(head, current, entity, isDescending), []);
+            }
+        }
+    }
+
+    /// <summary>It ends with the length of the entity's key, by which a split finds that.</summary>
+    private static byte[] KeyOf(byte[] head, byte[] sortKey, ReadOnlySpan<byte> entity, bool isDescending) =>
+        [.. head, .. SortKeys.PositionOf(sortKey, entity, isDescending), (byte)(entity.Length >> 8), (byte)entity.Length];
+
+    private static byte[] HeadOf(string index, ReadOnlySpan<byte> owner, bool isDescending) =>
     [
         (byte)EntityTable.OrderedIndexes,
-        .. XxHash64.Hash([.. EntityRequests.TypeOf(entity), .. Encoding.UTF8.GetBytes(index)]),
+        .. XxHash64.Hash([.. owner, .. Encoding.UTF8.GetBytes(index)]),
         (byte)(isDescending ? 1 : 0),
     ];
 }

@@ -48,6 +48,11 @@ internal sealed class StatesFeature : Feature
             row.CreatedAt = isCreated ? write.Context.Time.UnixMilliseconds : 0;
         }
 
+        if (write.Context.IsDecided && before != row.State)
+        {
+            write.Tables.NoteDecided(write.Entity);
+        }
+
         if ((write.Context.MachineVersion >= EntityVersions.Release04 || row.HasEdits) && before != row.State)
         {
             write.Tables.Rows.PlaceState(write.Entity, row);

@@ -1,4 +1,5 @@
 using ActorPhysics.Machines.Stores;
+using ActorPhysics.Wire.Machines;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Server.Machine.Transit;
@@ -12,7 +13,7 @@ internal sealed class EntityLayout : IRowLayout
 
     public byte FirstMovingTable => EntityKeys.FirstMovingTable;
 
-    public ReadOnlySpan<byte> OwnerOf(ReadOnlySpan<byte> key) => EntityKeys.EntityOf(key);
+    public ReadOnlySpan<byte> OwnerOf(ReadOnlySpan<byte> key) => EntityEnvelope.PlaceOf(EntityKeys.EntityOf(key));
 
     public byte[] EndOfRun(ReadOnlySpan<byte> key) => EntityKeys.AfterEntity(key);
 

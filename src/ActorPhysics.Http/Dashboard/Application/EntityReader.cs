@@ -35,7 +35,7 @@ internal sealed class EntityReader(EntityShards shards)
     public async Task<EntityView> ReadAsync(
         ByteString key, long eventsBefore, string? childrenFrom, string? outboxRefusal)
     {
-        Shard shard = shards.Map.Find(key.Span);
+        Shard shard = shards.Map.Find(EntityEnvelope.PlaceOf(key.Span));
         var query = new EntityRequest { Key = key, DetailsBefore = eventsBefore };
         EntityDetails details =
             EntityShards.Parse(EntityDetails.Parser, await shards.ReadAsync(query).ConfigureAwait(false));

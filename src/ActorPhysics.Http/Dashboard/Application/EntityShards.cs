@@ -51,7 +51,9 @@ internal sealed class EntityShards(ClusterSource source, ClusterPoll poll, Shard
 
     /// <summary>Sends a query about one entity to its shard.</summary>
     public Task<PeerAnswer> ReadAsync(EntityRequest query) =>
-        AskAsync(map.Find(query.Key.Span), RequestKind.Read, ClusterSource.FollowerRead(EntityRequests.Encode(query)));
+        AskAsync(
+            map.Find(EntityEnvelope.PlaceOf(query.Key.Span)), RequestKind.Read,
+            ClusterSource.FollowerRead(EntityRequests.Encode(query)));
 
     /// <summary>The answers are in the order of the map's shards.</summary>
     public Task<PeerAnswer[]> ReadAllAsync(byte[] query) => Task.WhenAll(

@@ -41,5 +41,7 @@ internal sealed class KeyQueue(SpaceKey key)
     public bool IsClosedTo(LockRequest request) => Holders.Count > 0 && _last is { } last && last.IsOlderThan(request.Part.Transaction);
 
     /// <summary>Whether the request can join the holders without queueing.</summary>
-    public bool IsOpenTo(LockRequest request) => Waiters.Count == 0 && IsShared && request.Shares(key) && !IsClosedTo(request);
+    public bool IsOpenTo(LockRequest request) => request.Enters(key)
+        ? !Holders.Concat(Waiters).Any(other => other.ConflictsWith(request, key))
+        : Waiters.Count == 0 && IsShared && request.Shares(key) && !IsClosedTo(request);
 }

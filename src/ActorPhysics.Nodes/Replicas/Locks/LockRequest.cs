@@ -19,7 +19,7 @@ internal sealed class LockRequest(CommandKind kind, TransactionPartId part, Part
     public long Arrival { get; } = arrival;
 
     /// <summary>Empty for a plain command without a key, which may change any.</summary>
-    public SpaceKey[] Keys { get; } = [.. keys.Written, .. keys.Read];
+    public SpaceKey[] Keys { get; } = [.. keys.Written, .. keys.Read, .. keys.Entered.Except(keys.Read)];
     public SpaceKey[] UnsharedKeys => Array.FindAll(Keys, key => !Shares(key));
     public bool HasChecks { get; init; }
 
@@ -38,9 +38,16 @@ internal sealed class LockRequest(CommandKind kind, TransactionPartId part, Part
     /// <summary>A retry has the same keys, but may no longer share them.</summary>
     public PartKeys Access { get; set; } = keys;
 
-    public bool ConflictsWith(LockRequest other, SpaceKey key) => (Writes(key) || other.Writes(key)) && !(Shares(key) && other.Shares(key));
+    /// <summary>Writers within a scope exclude only those who read it.</summary>
+    public bool ConflictsWith(LockRequest other, SpaceKey key) => Enters(key) || other.Enters(key)
+        ? (Enters(key) && other.Reads(key)) || (Reads(key) && other.Enters(key))
+        : (Writes(key) || other.Writes(key)) && !(Shares(key) && other.Shares(key));
+
+    public bool Enters(SpaceKey scope) => Access.Entered.Contains(scope);
 
     public bool Shares(SpaceKey key) => Access.AddOn(key) is not null;
 
     private bool Writes(SpaceKey key) => Access.Read.IsEmpty || Access.Written.AsSpan().BinarySearch(key) >= 0;
+
+    private bool Reads(SpaceKey key) => Access.Read.Contains(key);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
@@ -107,9 +108,13 @@ internal sealed class CommandInspector(StateContents state)
     {
         try
         {
-            return state.Judge.TryGetKey(command, out ReadOnlySpan<byte> key) ? new PartKeys([new SpaceKey([.. key])], [])
-                : state.Keys is null ? new PartKeys([], [])
-                : null;
+            if (!state.Judge.TryGetKey(command, out ReadOnlySpan<byte> key))
+            {
+                return state.Keys is null ? new PartKeys([], []) : null;
+            }
+
+            ImmutableArray<SpaceKey> written = [new SpaceKey([.. key])];
+            return new PartKeys(written, []) { Entered = state.Judge.ScopesOf(written) };
         }
         catch (Exception)
         {

@@ -18,6 +18,7 @@ internal static class EntitySwarm
     private const ulong MembersPurpose = 153;
     private const ulong ErrandsPurpose = 157;
     private const ulong TillsPurpose = 158;
+    private const ulong WardsPurpose = 159;
 
     // A timer waits for the slowest clock, so the minutes of other runs would only add idle time.
     private const int ClockErrorDivisor = 30;
@@ -98,6 +99,7 @@ internal static class EntitySwarm
         : SeededRandom.For(run.Plan.World.Seed, MembersPurpose).OneIn(3) ? new MemberWorkload(run, random)
         : SeededRandom.For(run.Plan.World.Seed, ErrandsPurpose).OneIn(4) ? new ErrandWorkload(run, random)
         : SeededRandom.For(run.Plan.World.Seed, TillsPurpose).OneIn(5) ? new TillWorkload(run, random)
+        : SeededRandom.For(run.Plan.World.Seed, WardsPurpose).OneIn(5) ? new WardWorkload(run, random)
         : new ProbeWorkload(run, random);
 
     /// <summary>Mostly the disk, which is the default.</summary>

@@ -31,7 +31,7 @@ internal sealed class TillWorkload(SpaceRun run, SeededRandom random) : EntityWo
 
     public override Judgement Judge() => new([.. _faults.Take(1)]);
 
-    protected override Task RoundAsync(EntityClient client) => Random.Below(12) switch
+    protected override Task RoundAsync(EntityClient client) => Random.Below(15) switch
     {
         < 3 => BorrowAsync(client, Random.Below(2)),
         < 6 => PayAsync(client, Random.Pick(Ids[2..]), Random.OneIn(4) ? Ids : [Random.Pick(Ids)]),
@@ -39,7 +39,10 @@ internal sealed class TillWorkload(SpaceRun run, SeededRandom random) : EntityWo
         8 => AuditSnapshotAsync(client),
         9 => AuditAsync("sorted scan", () => SortAsync(client)),
         10 => SumAsync(client),
-        _ => CountAsync(client),
+        11 => CountAsync(client),
+        12 => AuditAsync("list", async () => InOrder((await client.States<TillState>().ListAsync().ConfigureAwait(false)).Items)),
+        13 => AuditAsync("get of many", async () => InOrder(await client.States<TillState>().GetManyAsync(Ids).ConfigureAwait(false))),
+        _ => StreamAsync(client),
     };
 
     protected override async Task CheckAsync(EntityClient client)
@@ -51,6 +54,9 @@ internal sealed class TillWorkload(SpaceRun run, SeededRandom random) : EntityWo
     }
 
     private static StateMachineRegistry Register() => StateMachineRegistry.WithBuiltIns().AddEntity<Till>(Till.Name);
+
+    private static TillState[] InOrder(IReadOnlyDictionary<string, TillState> tills) =>
+        Array.ConvertAll(Ids, id => tills.GetValueOrDefault(id) ?? new TillState());
 
     private static async Task<TillState[]> GetAllAsync(EntityStates<TillState> tills)
     {
@@ -67,7 +73,7 @@ internal sealed class TillWorkload(SpaceRun run, SeededRandom random) : EntityWo
     {
         EntityPage<TillState> page = await client.States<TillState>().Scan(_ => true).OrderBy(till => till.Moves)
             .ReadAsync().ConfigureAwait(false);
-        return Array.ConvertAll(Ids, id => page.Items.GetValueOrDefault(id) ?? new TillState());
+        return InOrder(page.Items);
     }
 
     /// <summary>Takes all that the limit allows from one of the first two tills, and only reads the other.</summary>
@@ -135,6 +141,22 @@ internal sealed class TillWorkload(SpaceRun run, SeededRandom random) : EntityWo
         int coins = await client.States<TillState>().Where(till => till.Coins != 0).SumAsync(till => till.Coins)
             .ConfigureAwait(false);
         Require(coins == 0, $"a sum gave {coins} coins");
+    }
+
+    /// <summary>With a scan it reads a till at a time, at a moment that the shards keep.</summary>
+    private async Task StreamAsync(EntityClient client)
+    {
+        EntityQuery<TillState> query = client.States<TillState>().Where(till => till.Coins != 0);
+        try
+        {
+            List<KeyValuePair<string, TillState>> tills = await (Random.OneIn(2) ? query : query.Scan(_ => true, 20))
+                .ReadAllAsync().ToListAsync().ConfigureAwait(false);
+            Require(tills.Sum(till => till.Value.Coins) == 0, $"a query gave {string.Join(", ", tills.Select(till => till.Value.Coins))}");
+        }
+        catch (EntityException lost) when (lost.Failure == EntityFailure.Cliff)
+        {
+            Tally.Add("MomentLost");
+        }
     }
 
     private async Task CountAsync(EntityClient client)

@@ -13,6 +13,7 @@ using ActorPhysics.Nodes.Replicas.Stores;
 using ActorPhysics.Protocol.Ownership;
 using ActorPhysics.Protocol.Sessions;
 using ActorPhysics.Serialization.Snapshots;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Space;
 
 namespace ActorPhysics.Nodes.Replicas.StateMachines.Handoffs;
@@ -40,7 +41,7 @@ internal sealed class KeyDesk
         _definition = definition;
         _machine = machine as IPartitionedStateMachine;
         _parts = parts;
-        Ownership = ownership;
+        Ownership = ownership with { HasPartitions = definition is { IsBuiltIn: true, Name: EntityEnvelope.Name } };
         StateDatabase? database = definition.DatabaseOf(machine);
         Outgoing = database is null ? new ParcelBytes() : new StoredParcel(database.Outgoing);
         Incoming = database is null ? new ParcelBytes() : new StoredParcel(database.Incoming);
@@ -193,7 +194,7 @@ internal sealed class KeyDesk
             return Refused(HandoffVerdict.Refused(HandoffRefusal.Busy, work));
         }
 
-        if (_parts.Transactions.Table is { } transactions && !transactions.TryFree(order.Range, Ownership.Kind, sessions.Time))
+        if (_parts.Transactions.Table is { } transactions && !transactions.TryFree(order.Range, Ownership, sessions.Time))
         {
             return Refused(HandoffVerdict.Refused(HandoffRefusal.Busy, $"a transaction that is not decided yet holds keys of {order.Range}"));
         }

@@ -24,6 +24,9 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
 
     // In the order of their times.
     private readonly List<Stretch> _stretches = [];
+    // Since the log's time last moved.
+    private readonly HashSet<LogTime> _read = [];
+    private bool _wasAsked;
     private bool _isKept;
     private LogTime _since;
     private LogTime _asked;
@@ -47,6 +50,15 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
             return;
         }
 
+        // The log's time stands still between two entries, so a read counts as of the entry after it.
+        _asked = _wasAsked ? to : _asked;
+        _wasAsked = false;
+        foreach (LogTime moment in _read)
+        {
+            Find(moment)?.LastRead = to;
+        }
+
+        _read.Clear();
         if (to.MillisecondsSince(_asked) > UnaskedMs)
         {
             Forget();
@@ -98,6 +110,7 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
     {
         _isKept = false;
         _stretches.Clear();
+        _read.Clear();
     }
 
     private void AmendCopies(LogTime committed, Action<IReplicatedStateMachine> commands)
@@ -123,6 +136,7 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
     public void BeginAnew(LogTime now)
     {
         _stretches.Clear();
+        _read.Clear();
         _since = now;
     }
 
@@ -140,7 +154,7 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
             BeginAnew(now);
         }
 
-        _asked = now;
+        _wasAsked = true;
         return true;
     }
 
@@ -150,10 +164,16 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
     /// </summary>
     public IReplicatedStateMachine? Use(LogTime moment)
     {
-        Stretch? found = _stretches.Find(stretch => stretch.From <= moment && moment < stretch.Until);
-        found?.LastRead = _asked;
+        Stretch? found = Find(moment);
+        if (found is not null)
+        {
+            _read.Add(moment);
+        }
+
         return found?.Machine;
     }
+
+    private Stretch? Find(LogTime moment) => _stretches.Find(stretch => stretch.From <= moment && moment < stretch.Until);
 
     private static bool IsInUse(Stretch stretch, LogTime now) =>
         now.MillisecondsSince(stretch.LastRead) <= KeptMs && now.MillisecondsSince(stretch.Until) <= LongestUseMs;

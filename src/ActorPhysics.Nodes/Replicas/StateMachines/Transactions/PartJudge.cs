@@ -19,6 +19,9 @@ internal readonly record struct PartKeys(ImmutableArray<SpaceKey> Written, Immut
     /// <summary>The adds on those written keys that it shares, sorted by key.</summary>
     public ImmutableArray<SharedAdd> Shared { get; init; } = [];
 
+    /// <summary>The scopes of the written keys, sorted. See <see cref="ITransactionalStateMachine.ScopeOf"/>.</summary>
+    public ImmutableArray<SpaceKey> Entered { get; init; } = [];
+
     public SharedAdd? AddOn(SpaceKey key) => SharedAdd.Find(Shared.AsSpan(), key);
 }
 
@@ -54,6 +57,31 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
         return _partitioned is null || _partitioned.TryGetQueryKey(query, out key);
     }
 
+    /// <summary>The only key on which a query's answer depends; false if there are several.</summary>
+    public bool TryGetReadKey(ReadOnlySpan<byte> query, out ReadOnlySpan<byte> key) =>
+        TryGetQueryKey(query, out key) && !IsScope(key);
+
+    /// <inheritdoc cref="ITransactionalStateMachine.ScopeOf"/>
+    public ReadOnlySpan<byte> ScopeOf(ReadOnlySpan<byte> key) =>
+        _transactional is null ? [] : _transactional.ScopeOf(key);
+
+    public bool IsScope(ReadOnlySpan<byte> key) => !key.IsEmpty && ScopeOf(key).Length == key.Length;
+
+    public ImmutableArray<SpaceKey> ScopesOf(ImmutableArray<SpaceKey> sortedKeys)
+    {
+        ImmutableArray<SpaceKey> scopes = [];
+        foreach (SpaceKey key in sortedKeys)
+        {
+            ReadOnlySpan<byte> scope = ScopeOf(key.Bytes);
+            if (!scope.IsEmpty && (scopes.IsEmpty || scopes[^1].CompareTo(scope) != 0))
+            {
+                scopes = scopes.Add(new SpaceKey([.. scope]));
+            }
+        }
+
+        return scopes;
+    }
+
     /// <summary>Whether the answer to a query without a key may depend on this one.</summary>
     public bool MayRead(ReadOnlySpan<byte> query, ReadOnlySpan<byte> key) => _transactional is null || _transactional.MayRead(query, key);
 
@@ -85,7 +113,11 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
 
         ImmutableArray<SharedAdd> shared = sharesKeys && machine is IKeySharingMachine sharing ? sharing.SharedAddsOf(order, written, read) : [];
         ImmutableArray<SpaceKey> changed = Distinct(written);
-        keys = new PartKeys(changed, read.Length == 0 ? [] : Without(changed, Distinct(read))) { Shared = shared };
+        keys = new PartKeys(changed, read.Length == 0 ? [] : Without(changed, Distinct(read)))
+        {
+            Shared = shared,
+            Entered = ScopesOf(changed),
+        };
         return null;
     }
 
@@ -176,7 +208,8 @@ internal sealed class PartJudge(StateMachineDefinition definition, IReplicatedSt
             return complaint;
         }
 
-        if (order.Commands.Length > 1 && Apply(Fork(), context with { Effects = null }, order.Commands, out results) is { } refused)
+        if (order.Commands.Length > 1 && !TryForesee(context, order, keys, out _)
+            && Apply(Fork(), context with { Effects = null }, order.Commands, out results) is { } refused)
         {
             return refused;
         }

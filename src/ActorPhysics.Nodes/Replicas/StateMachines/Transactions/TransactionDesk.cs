@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core;
+using ActorPhysics.Core.Ownership;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Core.Transactions;
@@ -46,18 +47,22 @@ internal sealed class TransactionDesk(
 
     /// <summary>Whether a plain command's key is held by a transaction; the result then says by which. A command without a key may change any.</summary>
     public bool IsHeld(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
-        Tell(_judge.TryGetKey(command, out ReadOnlySpan<byte> key) ? Table.HolderOf(key) : Table.Prepared.FirstOrDefault()?.Id, result);
+        Tell(
+            _judge.TryGetKey(command, out ReadOnlySpan<byte> key)
+                ? Table.HolderOf(key) ?? ReaderOfScope(key)
+                : Table.Prepared.FirstOrDefault()?.Id,
+            result);
 
     /// <summary>Whether what a query asks about was written by a transaction that is undecided here, and perhaps acknowledged already.</summary>
     public bool IsUndecided(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) =>
-        Tell(_judge.TryGetQueryKey(query, out ReadOnlySpan<byte> key) ? Table.WriterOf(key) : WriterBehind(query), answer);
+        Tell(_judge.TryGetReadKey(query, out ReadOnlySpan<byte> key) ? Table.WriterOf(key) : WriterBehind(query), answer);
 
     /// <summary>
     /// When the first part was prepared that wrote something which a query asks about, and may yet turn out to have committed by a moment; null when there is none.
     /// </summary>
     public LogTime? InDoubtSince(ReadOnlySpan<byte> query, LogTime moment)
     {
-        bool hasKey = _judge.TryGetQueryKey(query, out ReadOnlySpan<byte> key);
+        bool hasKey = _judge.TryGetReadKey(query, out ReadOnlySpan<byte> key);
         LogTime? first = null;
         foreach (PreparedPart part in Table.Prepared)
         {
@@ -188,7 +193,7 @@ internal sealed class TransactionDesk(
 
         LogTime now = call.Now;
         PartComplaint? complaint = FindKeys(call, order, out PartKeys keys);
-        if (complaint is null && (ObstacleTo(call, order, keys) ?? BarTo(keys, now)) is { } obstacle)
+        if (complaint is null && (ObstacleTo(call, order, keys) ?? BarTo(call, keys)) is { } obstacle)
         {
             return obstacle;
         }
@@ -332,7 +337,9 @@ internal sealed class TransactionDesk(
             return complaint;
         }
 
-        return call.Keys is null || !_judge.IsDivided || keys.Written.Contains(order.Key) || keys.Read.Contains(order.Key)
+        KeyOwnership? owned = call.Keys?.Ownership;
+        return owned is null || !_judge.IsDivided
+            || keys.Written.Concat(keys.Read).Any(key => order.Key.CompareTo(owned.PlaceOf(key.Bytes)) == 0)
             ? null
             : new PartComplaint(AbortReason.Refused, $"{order.Key}, by which the part is found, is none of the keys of its commands and checks");
     }
@@ -392,9 +399,17 @@ internal sealed class TransactionDesk(
             }
         }
 
+        foreach (SpaceKey scope in keys.Entered)
+        {
+            if (Table.HolderOf(scope.Bytes) is { } holder)
+            {
+                return LockedBy(holder, call.Now);
+            }
+        }
+
         foreach (SpaceKey key in keys.Read)
         {
-            if (Table.WriterOf(key.Bytes) is { } holder)
+            if ((_judge.IsScope(key.Bytes) ? WriterWithin(key) : Table.WriterOf(key.Bytes)) is { } holder)
             {
                 return LockedBy(holder, call.Now);
             }
@@ -416,10 +431,19 @@ internal sealed class TransactionDesk(
         return true;
     }
 
-    private TransactionAnswer? BarTo(PartKeys keys, LogTime now) =>
-        Table.Bar is { } bar && (IsBarred(bar, keys.Written) || IsBarred(bar, keys.Read)) ? new TransactionAnswer(PartState.Unknown, now) { Obstacle = TransactionObstacle.Handoff } : null;
+    private TransactionAnswer? BarTo(in Call call, PartKeys keys) =>
+        Table.Bar is { } bar && IsBarred(bar, keys, call.Keys?.Ownership)
+            ? new TransactionAnswer(PartState.Unknown, call.Now) { Obstacle = TransactionObstacle.Handoff }
+            : null;
 
-    private static bool IsBarred(HandoffBar bar, ImmutableArray<SpaceKey> keys) => keys.Any(key => bar.Range.Contains(bar.Kind, key.Bytes));
+    private static bool IsBarred(HandoffBar bar, PartKeys keys, KeyOwnership? owned) => keys.Written.Concat(keys.Read)
+        .Any(key => bar.Range.Contains(bar.Kind, owned is null ? key.Bytes : owned.PlaceOf(key.Bytes)));
+
+    private TransactionPartId? ReaderOfScope(ReadOnlySpan<byte> key) =>
+        _judge.ScopeOf(key) is { IsEmpty: false } scope ? Table.HolderOf(scope) : null;
+
+    private TransactionPartId? WriterWithin(SpaceKey scope) =>
+        Table.Prepared.FirstOrDefault(part => part.Written.Any(key => key.Bytes.StartsWith(scope.Bytes)))?.Id;
 
     private TransactionAnswer LockedBy(TransactionPartId holder, LogTime now) => new(PartState.Unknown, now)
     {

@@ -1,0 +1,119 @@
+using ActorPhysics.Entities;
+
+namespace ActorPhysics.Simulation.Tests.Trips;
+
+public sealed class HandlerTransactionTests
+{
+    [Fact]
+    public void Calls_within_a_partition_share_one_entry_with_the_key() => Hotel.Play(world =>
+    {
+        string hotel = world.NewId(Hotel.Name, shard: 1);
+        Task<int> BookAsync(string key) => world.Client.Get<Hotel>(hotel).AskAsync(new Book(["1", "2", "3"]), key);
+        world.Await(() => BookAsync("first"));
+        world.Stage.Pass(TimeSpan.FromSeconds(1));
+
+        Assert.Equal([0ul, 1, 0], world.EntriesDuring(() => BookAsync("second")));
+        Assert.Equal(2, world.Count(() => BookAsync("third")));
+        Assert.Equal(2, world.Await(() => BookAsync("second")));
+        Assert.Equal(3, world.PriceOf($"{hotel}:3"));
+    });
+
+    [Fact]
+    public void Waiting_calls_share_an_entry_and_a_refused_one_leaves_nothing() => Hotel.Play(world =>
+    {
+        string hotel = world.NewId(Hotel.Name, shard: 1);
+        EntityRef desk = world.Client.Get<Hotel>(hotel);
+        world.Await(() => desk.AskAsync(new Book(["1"])));
+
+        ulong[] entries = world.EntriesDuring(() => Task.WhenAll(Enumerable.Range(0, 20).Select(
+            call => desk.AskOrRefusalAsync(new Book(["1", $"own{call}"], RefusesAfterwards: call % 2 == 1)))));
+
+        Assert.InRange(entries[1], 1ul, 3ul);
+        Assert.Equal(11, world.PriceOf($"{hotel}:1"));
+        Assert.Equal(11, world.Await(() => desk.AskAsync(new CountRooms())));
+    });
+
+    [Fact]
+    public void A_refusal_takes_back_the_handlers_calls_in_a_transaction_that_goes_on() => Hotel.Play(world =>
+    {
+        string hotel = world.NewId(Hotel.Name, shard: 1);
+
+        world.Count(() => world.Client.TransactAsync(async transaction =>
+        {
+            EntityRef desk = transaction.Get<Hotel>(hotel);
+            await desk.AskAsync(new Book(["1"]));
+            Assert.NotNull((await desk.AskOrRefusalAsync(new Book(["1", "2"], RefusesAfterwards: true))).Refusal);
+            Assert.Equal(1, await desk.AskAsync(new CountRooms()));
+        }));
+
+        Assert.Equal([1, null], [world.PriceOf($"{hotel}:1"), world.PriceOf($"{hotel}:2")]);
+    });
+
+    [Fact]
+    public void Handlers_that_one_transaction_awaits_together_lose_no_change() => Hotel.Play(world =>
+    {
+        string purse = world.NewPurse(shard: 2, coins: 1);
+        string[] hotels = [.. Enumerable.Range(0, 6).Select(number => world.NewId(Hotel.Name, number % 3))];
+
+        world.Count(() => world.Client.TransactAsync(transaction => Task.WhenAll(hotels.Index().SelectMany(each => new[]
+        {
+            transaction.Get<Hotel>(each.Item).AskAsync(new Give(purse)),
+            transaction.Get<Hotel>(each.Item).AskAsync(new Give(hotels[(each.Index + 1) % 6], IsHotel: true)),
+            transaction.AddAsync(purse, 1),
+        }))));
+
+        Assert.Equal(13, world.Add(purse, 0));
+        Assert.All(world.Await(() => world.Client.States<HotelState>().GetManyAsync(hotels)).Values,
+            hotel => Assert.Equal(-1, hotel.Coins));
+    });
+
+    [Fact]
+    public void Handlers_that_call_each_other_and_transactions_on_the_same_entities_all_end() => Hotel.Play(world =>
+    {
+        string[] hotels = [.. Enumerable.Range(0, 3).Select(shard => world.NewId(Hotel.Name, shard))];
+        string purse = world.NewPurse(shard: 0, coins: 1);
+
+        world.Race(callers: 18, rounds: 10, (client, caller) => (caller / 3) switch
+        {
+            0 => client.Get<Hotel>(hotels[caller % 3]).AskAsync(new Give(hotels[(caller + 1) % 3], IsHotel: true)),
+            1 => client.Get<Hotel>(hotels[caller % 3]).AskAsync(new Give(hotels[(caller + 2) % 3], IsHotel: true)),
+            2 => client.Get<Hotel>(hotels[caller % 3]).AskAsync(new Give(purse)),
+            3 => client.Get<Purse>(purse).AskAsync(new AddCoins(1)),
+            4 => client.TransactAsync(transaction => transaction.AddAsync(purse, 1)),
+            _ => client.TransactAsync(transaction => Task.WhenAll(
+                hotels.Select(hotel => transaction.Get<Hotel>(hotel).AskAsync(new Receive())))),
+        });
+
+        Assert.Equal(91, world.Add(purse, 0));
+        Assert.All(world.Await(() => world.Client.States<HotelState>().GetManyAsync(hotels)).Values,
+            hotel => Assert.Equal(20, hotel.Coins));
+    });
+
+    [Fact]
+    public void Calls_of_one_batch_cannot_take_one_unique_value() => Hotel.Play(world =>
+    {
+        string hotel = world.NewId(Hotel.Name, shard: 1);
+        EntityRef desk = world.Client.Get<Hotel>(hotel);
+
+        (int, RefusedException? Refusal)[] ends = world.Await(() => Task.WhenAll(Enumerable.Range(0, 6).Select(
+            room => desk.AskOrRefusalAsync(new Book([$"{room}"], Guest: room < 2 ? $"{room}" : "anna")))));
+
+        Assert.Equal(3, ends.Count(end => end.Refusal?.Message.Contains("same Guest") == true));
+        Assert.Equal(3, world.Await(() => desk.AskAsync(new CountRooms())));
+    });
+
+    [Theory]
+    [InlineData("self", "waits for this call")]
+    [InlineData("forget", "Await every call")]
+    [InlineData("query all", "InPartition")]
+    public void A_mistake_fails_the_call_and_changes_nothing(string how, string message) => Hotel.Play(world =>
+    {
+        string hotel = world.NewId(Hotel.Name, shard: 1);
+
+        EntityException failure = world.Await(
+            () => Assert.ThrowsAsync<EntityException>(() => world.Client.Get<Hotel>(hotel).AskAsync(new Misuse(how))));
+
+        Assert.Contains(message, failure.Message);
+        Assert.Null(world.PriceOf($"{hotel}:1"));
+    });
+}
