@@ -383,7 +383,7 @@ public sealed class EntityTransaction : IEnclosingTransaction
         }
         else if (copy.Row is null)
         {
-            await Loads.LoadAsync(copy, Copies).ConfigureAwait(false);
+            await Loads.LoadAsync(type, copy, Copies).ConfigureAwait(false);
         }
 
         await Loads.RequireUnusedKeyAsync().ConfigureAwait(false);

@@ -30,7 +30,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 {
     private const int MaxWaitingCalls = 256;
     private const int MaxRowBytes = 4 * 1024 * 1024;
-    private const uint LongestHoldMs = 5000;
+    public const uint LongestHoldMs = 5000;
 
     // The batch or load under way is about the first ones.
     private readonly List<PendingCall> _calls = [];
@@ -60,7 +60,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         if (call.Call.Load is { Yields: true } load && FindRival(load) is { } rival)
         {
-            byte[] refusal = EntityRequests.Encode(new EntityRow { HeldBy = rival.Name });
+            byte[] refusal = EntityRequests.Encode(new EntityRow
+            {
+                HeldBy = rival.Name,
+                HasHolds = shard.HasHolds,
+                MachineVersion = shard.Leader?.Engine.State.MachineVersion ?? 0,
+            });
             Runtime.Replies.Respond(call, new PeerAnswer(ResponseOutcome.Ok, refusal, ""));
             return true;
         }

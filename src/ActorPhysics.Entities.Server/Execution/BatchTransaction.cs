@@ -17,17 +17,20 @@ internal sealed class BatchTransaction
     private readonly EntityClient _entities;
     private readonly EntityCopy _own;
     private readonly long _began;
+    private readonly bool _holds;
 
     /// <param name="holdMs">0 to hold nothing.</param>
-    public BatchTransaction(EntityRuntime runtime, ByteString key, uint holdMs)
+    public BatchTransaction(EntityRuntime runtime, ByteString key, uint holdMs, bool insists = false)
     {
         _entities = runtime.Services.Entities!;
         _began = runtime.Caller.Clock.GetTimestamp();
+        _holds = holdMs > 0;
         HoldId = runtime.NewVersion();
         var hold = new Hold
         {
             Transaction = HoldId,
             DurationMs = holdMs,
+            Insists = insists,
             Name = runtime.Types.Find(key.Span)?.Name ?? "",
         };
         var loads = new CopyLoader(
@@ -57,7 +60,7 @@ internal sealed class BatchTransaction
     public BatchTransaction Retry(EntityRuntime runtime, out Task held)
     {
         uint holdMs = Holds.DurationMsAfter(runtime.Caller.Clock.GetElapsedTime(_began));
-        var next = new BatchTransaction(runtime, _own.Key, holdMs);
+        var next = new BatchTransaction(runtime, _own.Key, holdMs, insists: _holds);
         EntityCopy[] copies = Array.ConvertAll(Root.Copies.All, copy => next.Root.Copies.Open(copy.Key));
         held = next.Root.Loads.HoldAllAsync(copies, new TimeLimit(runtime.Caller.Clock, HoldPatience));
         return next;

@@ -34,6 +34,7 @@ internal static class EntityLoads
             {
                 MachineVersion = leader.Engine.State.MachineVersion,
                 WaitEnds = shard.WaitEndsOf(key),
+                HasHolds = shard.HasHolds,
             };
             answer(read.IsDone ? read with { Result = (byte[])[.. read.Result.Span, .. version.ToByteArray()] } : read);
         }

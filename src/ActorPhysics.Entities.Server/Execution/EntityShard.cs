@@ -1,4 +1,5 @@
 using ActorPhysics.Core;
+using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Attempts;
 using ActorPhysics.Entities.Server.Machine;
@@ -26,16 +27,23 @@ namespace ActorPhysics.Entities.Server.Execution;
 /// <summary>The activations beside one replica of a shard. An entity has one only while calls wait for it. Used on the replica's loop.</summary>
 internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
 {
+    // It outlasts the pause between two attempts of a holder.
+    private static readonly TimeSpan HoldMemory = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<ByteString, Activation> _activations = [];
     private readonly LoopQueue<Batch> _ended = new(group.Loop, static batch => batch.Owner.OnBatchEnded(batch));
     private readonly LoopQueue<Action> _posted = new(group.Loop, static work => work());
     private readonly DeliveryWindow _deliveries = new();
+    private MonotonicTime _holdsUntil;
 
     public EntityRuntime Runtime => runtime;
 
     public ShardProgress Progress => field ??= new ShardProgress(this, group);
 
     public IEventLoop Loop => group.Loop;
+
+    /// <summary>Whether a hold has lately insisted.</summary>
+    public bool HasHolds => Loop.Now < _holdsUntil;
 
     /// <summary>The replica, or null unless it believes that it leads.</summary>
     public ReplicaActor? Leader => group.Actor is { Role: LineRole.Leader, KeepsState: true } replica ? replica : null;
@@ -89,6 +97,11 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
         {
             new TrialRun(this, pending, replica.Engine.State.MachineVersion, WaitEndsOf(call.Key)).Start();
             return null;
+        }
+
+        if (call.Load is { Insists: true, DurationMs: var holdMs })
+        {
+            _holdsUntil = MonotonicTime.Max(_holdsUntil, Loop.Now + TimeSpan.FromMilliseconds(Math.Min(holdMs, Activation.LongestHoldMs)) + HoldMemory);
         }
 
         if (call.Load is { PassesQueue: true } load && activation?.FindRival(load) is null

@@ -41,7 +41,7 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
 
     public TransactionLane Lane => LazyInitializer.EnsureInitialized(ref field, () => new TransactionLane(this));
 
-    public UpgradedShards Upgraded => LazyInitializer.EnsureInitialized(ref field, () => new UpgradedShards(this));
+    public ShardNotes Shards => LazyInitializer.EnsureInitialized(ref field, () => new ShardNotes(this));
 
     public ShardPages Pages => LazyInitializer.EnsureInitialized(ref field, () => new ShardPages(this));
 

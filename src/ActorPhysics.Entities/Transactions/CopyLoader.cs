@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Entities.Calls;
+using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
@@ -50,7 +51,7 @@ internal sealed class CopyLoader(
         }
     }
 
-    public async Task LoadAsync(EntityCopy copy, TransactionCopies copies)
+    public async Task LoadAsync(EntityType type, EntityCopy copy, TransactionCopies copies)
     {
         // The others in a round must not wait for this transaction's key.
         if (!FirstReply.IsCompleted && caller.Lane.HotKeys.Contains(copy.Key))
@@ -77,8 +78,16 @@ internal sealed class CopyLoader(
             }
         }
 
+        // Only its activation knows what has ended the waits of a process.
+        if (Seat is null && !type.IsProcess && (PassesQueues ? hold.DurationMs == 0 : UnconfirmedLoads.AreAllowedBy(hold))
+            && await caller.Shards.TryPeekAsync(copy.Key, Deadline.Remaining, cancellation).ConfigureAwait(false) is { } near)
+        {
+            copy.Begin(caller, near);
+            return;
+        }
+
         // The entity's holder may be waiting for what this attempt, or its round, holds.
-        bool yields = PassesQueues || ((hold.DurationMs > 0 || round is not null) && caller.Upgraded.Own(copy.Key));
+        bool yields = PassesQueues || ((hold.DurationMs > 0 || round is not null) && caller.Shards.IsUpgraded(copy.Key));
         Hold wanted = PassesQueues ? new Hold { Transaction = hold.Transaction, PassesQueue = true } : hold;
         await copy.LoadAsync(caller, wanted, yields, Deadline, cancellation).ConfigureAwait(false);
         if (copy.HasYielded)
@@ -127,7 +136,10 @@ internal sealed class CopyLoader(
             if (Seat is null && MayJoinLane && !copies.HasEnded
                 && EarlierKeys.Prepend(key).FirstOrDefault(caller.Lane.HotKeys.Contains) is { } hot)
             {
-                Seat = new Seat(hot, [.. copies.All.Select(static copy => copy.Key), .. EarlierKeys], Deadline);
+                Seat = new Seat(hot, [.. copies.All.Select(static copy => copy.Key), .. EarlierKeys], Deadline)
+                {
+                    Insists = hold.Insists,
+                };
                 caller.Lane.Join(Seat);
             }
 

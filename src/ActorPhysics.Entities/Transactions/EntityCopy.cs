@@ -58,13 +58,20 @@ internal sealed class EntityCopy(ByteString key)
     {
         try
         {
-            bool isNamed = hold.DurationMs > 0 && caller.Upgraded.Own(key);
-            var wanted = new Hold(hold) { RunsOnNodes = true, Yields = yields, Name = isNamed ? hold.Name : "" };
+            bool tellsMore = hold.DurationMs > 0 && caller.Shards.IsUpgraded(key);
+            var wanted = new Hold(hold)
+            {
+                RunsOnNodes = true,
+                Yields = yields,
+                Name = tellsMore ? hold.Name : "",
+                Insists = tellsMore && hold.Insists,
+            };
             var load = new EntityCall { Key = key, Load = wanted };
             IsAwaited = true;
             Reply<ReadOnlyMemory<byte>> loaded = await SendAsync(caller, load, limit, cancellation).ConfigureAwait(false);
             EntityRow row = EntityRow.Parser.ParseFrom(loaded.Result.Span);
             IsAwaited = false;
+            caller.Shards.OnLoaded(key, row);
             HasYielded = row.HasHeldBy;
             if (HasYielded)
             {
@@ -77,7 +84,6 @@ internal sealed class EntityCopy(ByteString key)
                 throw new EntityException(EntityFailure.IncompatibleState, "Partitions need release 0.7.0 on all nodes.");
             }
 
-            caller.Upgraded.OnLoaded(key, row);
             Begin(caller, row);
         }
         catch (OutcomeUnknownException)
@@ -135,7 +141,7 @@ internal sealed class EntityCopy(ByteString key)
     {
         try
         {
-            var release = new EntityCall { Key = key, Release = new Hold(hold) { Name = "" } };
+            var release = new EntityCall { Key = key, Release = new Hold { Transaction = hold.Transaction, DurationMs = hold.DurationMs } };
             await caller.SendAsync(release, TimeSpan.FromMilliseconds(hold.DurationMs), CancellationToken.None).ConfigureAwait(false);
             return true;
         }

@@ -23,7 +23,7 @@ internal static class Holds
         {
             EntityCopy[] tried = next == copies.Length - 1
                 ? []
-                : [.. copies.Skip(next).TakeWhile(copy => caller.Upgraded.Own(copy.Key))];
+                : [.. copies.Skip(next).TakeWhile(copy => caller.Shards.IsUpgraded(copy.Key))];
             await Task.WhenAll(tried.Select(copy => load(copy, true))).ConfigureAwait(false);
             int taken = tried.TakeWhile(static copy => !copy.HasYielded).Count();
             next += taken;

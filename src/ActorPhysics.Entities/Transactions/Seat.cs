@@ -1,5 +1,6 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
+using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Transactions;
@@ -14,6 +15,9 @@ internal sealed class Seat(ByteString hotKey, ByteString[] keys, TimeLimit deadl
     public ByteString[] Keys => keys;
 
     public TimeLimit Deadline => deadline;
+
+    /// <inheritdoc cref="Hold.Insists"/>
+    public bool Insists { get; init; }
 
     /// <summary>The round on whose states the attempt goes on; null if it must go on alone.</summary>
     public TaskCompletionSource<TransactionRound?> Turn { get; } = new();

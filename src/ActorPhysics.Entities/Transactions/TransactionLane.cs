@@ -62,7 +62,7 @@ internal sealed class TransactionLane(EntityCaller caller)
     {
         while (PeekSeats() is { Length: > 0 } seats)
         {
-            var round = new TransactionRound(caller);
+            var round = new TransactionRound(caller, Array.Exists(seats, static seat => seat.Insists));
             IEnumerable<ByteString> keys =
                 seats.SelectMany(seat => seat.Keys).Concat(_lastShared.Where(HotKeys.Contains));
             await round.LoadAsync(keys, new TimeLimit(caller.Clock, ShardTime)).ConfigureAwait(false);

@@ -10,7 +10,7 @@ namespace ActorPhysics.Entities.Transactions;
 /// Transactions that run in turn, each on the states that those before it have left, and commit as one. Invariant: each accepted offer began on the
 /// round's present state of every entity that it has seen, so their order is a serial one. Thread-safe.
 /// </summary>
-internal sealed class TransactionRound(EntityCaller caller)
+internal sealed class TransactionRound(EntityCaller caller, bool insists)
 {
     // With one more transaction on top, a part still fits the smallest default of limits.max-command-bytes.
     private const int FullBytes = 192 * 1024;
@@ -21,7 +21,7 @@ internal sealed class TransactionRound(EntityCaller caller)
     private readonly List<TransactionStep> _receipts = [];
     private readonly List<EntityCopy> _held = [];
     private readonly Hold _hold =
-        new() { Transaction = caller.Runtime.NextId() | 1, DurationMs = HoldMs, Name = "$shared" };
+        new() { Transaction = caller.Runtime.NextId() | 1, DurationMs = HoldMs, Name = "$shared", Insists = insists };
     private int _bytes;
 
     /// <summary>Watchers would not see a deletion that a later outcome of the same commit undoes, so one ends the round.</summary>

@@ -101,7 +101,13 @@ internal sealed class TransactionRunner<T>(
                 && Array.Exists(keys, Caller.Lane.HotKeys.Contains);
             held = usesLane ? [] : keys;
             uint holdMs = usesLane ? 0 : Holds.DurationMsAfter(Caller.Clock.GetElapsedTime(began));
-            var hold = new Hold { Transaction = Caller.Runtime.NextId() | 1, DurationMs = holdMs, Name = report.Name };
+            var hold = new Hold
+            {
+                Transaction = Caller.Runtime.NextId() | 1,
+                DurationMs = holdMs,
+                Name = report.Name,
+                Insists = number > 1,
+            };
             attempt = BeginAttempt(hold, usesLane ? keys : []);
         }
     }

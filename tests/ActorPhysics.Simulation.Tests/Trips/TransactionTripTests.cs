@@ -8,16 +8,49 @@ public sealed class TransactionTripTests
     private const int Samples = 8;
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_transfer_takes_four_trips_with_or_without_a_key(bool hasKey) => TransactionPlots.Play(world =>
+    [InlineData(false, 2)]
+    [InlineData(true, 3)]
+    public void A_transfer_takes_only_the_trips_of_its_commit_and_its_key(bool hasKey, double trips) => TransactionPlots.Play(world =>
     {
-        string payer = world.NewPurse(shard: 1, Samples);
-        string payee = world.NewPurse(shard: 2, coins: 1);
-        double Count(int number) => world.Count(
-            () => world.Client.TransactAsync(hasKey ? $"key {number}" : null, "", transaction => transaction.TransferAsync(payer, payee)));
+        (string Payer, string Payee)[] pairs =
+            [.. Enumerable.Range(0, Samples + 1).Select(_ => (world.NewPurse(shard: 1, coins: 1), world.NewPurse(shard: 2, coins: 1)))];
 
-        Assert.Equal(Enumerable.Repeat(4.0, Samples), Enumerable.Range(0, Samples).Select(Count).ToArray());
+        // A heartbeat tells the followers that the last entry is committed.
+        world.Stage.Pass(TimeSpan.FromSeconds(1));
+
+        double Count(int number) => world.Count(() => world.Client.TransactAsync(
+            hasKey ? $"key {number}" : null, "", transaction => transaction.TransferAsync(pairs[number].Payer, pairs[number].Payee)));
+
+        Assert.Equal(4, Count(Samples));
+        Assert.Equal(Enumerable.Repeat(trips, Samples), Enumerable.Range(0, Samples).Select(Count).ToArray());
+    });
+
+    [Fact]
+    public void Loads_from_own_replicas_do_not_starve_a_wide_transaction() => TransactionPlots.Play(world =>
+    {
+        string[] purses = [.. Enumerable.Range(0, 300).Select(number => world.NewPurse(number % 3, coins: 1))];
+        int next = 0;
+        bool hasEnded = false;
+
+        async Task RepeatAsync(EntityClient client)
+        {
+            while (!hasEnded)
+            {
+                string purse = purses[next++ % purses.Length];
+                await client.TransactAsync(transaction => transaction.AddAsync(purse, 1));
+            }
+        }
+
+        Task[] narrow = [.. Enumerable.Range(0, 3).Select(node => world.Begin(() => RepeatAsync(world.ClientOf(node)), node))];
+        world.Count(() => world.Client.TransactAsync(async transaction =>
+        {
+            await Task.WhenAll(purses.Select(purse => transaction.AddAsync(purse, 1)));
+            await world.Client.States<PurseState>().GetAsync("slow");
+        }));
+        hasEnded = true;
+        world.Stage.Until(() => narrow.All(each => each.IsCompleted));
+
+        Assert.Equal(600 + next, world.Await(() => world.Client.States<PurseState>().GetManyAsync(purses)).Values.Sum(purse => purse.Coins));
     });
 
     [Fact]
