@@ -31,6 +31,7 @@ internal sealed class ReadGate
         {
             RequireOutsideTransaction();
             KeyScope.Current?.NoteRead(entities);
+            Flow.Current?.HasUncheckedRead = true;
         }
 
         bool mayHide = !entities.HasNodeCode || entities.Caller.Tenants.KeepsApart

@@ -56,6 +56,9 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>Whether its code has read stored states, items or events through a client.</summary>
     public bool HasUsedClient { get; set; }
 
+    /// <summary>Whether its handler has made a read that no commit checks.</summary>
+    public bool HasUncheckedRead { get; set; }
+
     /// <summary>Whether its code has read the time of day.</summary>
     public bool HasReadTime { get; set; }
 

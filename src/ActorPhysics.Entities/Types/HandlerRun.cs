@@ -51,7 +51,11 @@ internal sealed class HandlerRun(
     {
         if (services.Enclosing is { } enclosing)
         {
-            return _flow.Transaction ?? enclosing.Open().BeginInner(_flow);
+            return _flow.Transaction ?? (_flow.HasUncheckedRead
+                ? throw new InvalidOperationException(
+                    "This handler has read through an EntityClient, and what it has read could change before its calls "
+                    + "commit. Read through this.States instead.")
+                : enclosing.Open().BeginInner(_flow));
         }
 
         // A local read so leaves the call to the leader.
@@ -98,8 +102,13 @@ internal sealed class HandlerRun(
         throw new InvalidOperationException(OutsideHandler);
     }
 
-    private async ValueTask HandleAsync(Entity entity) =>
-        _reply = await (context.Process?.HandleAsync(entity, handler, request) ?? handler.InvokeAsync(entity, request)).ConfigureAwait(true);
+    private async ValueTask HandleAsync(Entity entity)
+    {
+        // A filter may have looked up permissions.
+        _flow.HasUncheckedRead = false;
+        _reply = await (context.Process?.HandleAsync(entity, handler, request) ?? handler.InvokeAsync(entity, request))
+            .ConfigureAwait(true);
+    }
 
     private ValueTask FilterAsync(IEntityFilter[] filters, Entity entity)
     {
