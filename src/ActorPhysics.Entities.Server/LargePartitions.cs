@@ -1,10 +1,8 @@
-using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Types;
-using ActorPhysics.Machines;
 using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Machines;
@@ -30,7 +28,8 @@ internal sealed class LargePartitions(NodeCore node, EntityRuntime runtime) : IT
     private static readonly EntityTable[] Tables =
         [EntityTable.Bases, EntityTable.Items, EntityTable.Entities, EntityTable.Histories];
 
-    private readonly Dictionary<GroupId, (MonotonicTime At, long ShardBytes, (string Place, long Bytes)[] Large)> _walked = [];
+    private readonly Dictionary<GroupId, (MonotonicTime At, long ShardBytes, (string Place, long Bytes)[] Large)>
+        _walked = [];
     private Walk? _walk;
 
     /// <param name="showsData">Whether the reader may see ids.</param>
@@ -86,7 +85,8 @@ internal sealed class LargePartitions(NodeCore node, EntityRuntime runtime) : IT
                 ReadOnlySpan<byte> entity = EntityKeys.EntityOf(row.Key);
                 if (!EntityEnvelope.ScopeOf(entity).IsEmpty)
                 {
-                    step.Rows.Add((ByteString.CopyFrom(EntityEnvelope.PlaceOf(entity)), row.Key.Length + row.Value.Length));
+                    step.Rows.Add(
+                        (ByteString.CopyFrom(EntityEnvelope.PlaceOf(entity)), row.Key.Length + row.Value.Length));
                 }
             }
         }
@@ -99,17 +99,20 @@ internal sealed class LargePartitions(NodeCore node, EntityRuntime runtime) : IT
         Dictionary<GroupId, long> large = node.Leaders
             .Where(static leader => leader is { KeepsState: true, Engine.State.Machine: EntityMachine })
             .Select(static leader => leader.Group).ToArray()
-            .Select(group => (group, runtime.ReadShard(group, static tables => Tuple.Create(tables.Store.SizeBytes))?.Item1 ?? 0))
+            .Select(group =>
+                (group, runtime.ReadShard(group, static tables => Tuple.Create(tables.Store.SizeBytes))?.Item1 ?? 0))
             .Where(each => each.Item2 > LimitBytes).ToDictionary();
         foreach (GroupId gone in _walked.Keys.Except(large.Keys).ToArray())
         {
             _walked.Remove(gone);
         }
 
-        return large.Where(each => IsDue(each.Key, each.Value)).Select(each => new Walk(each.Key, each.Value)).FirstOrDefault();
+        return large.Where(each => IsDue(each.Key, each.Value)).Select(each => new Walk(each.Key, each.Value))
+            .FirstOrDefault();
     }
 
-    private bool IsDue(GroupId group, long bytes) => !_walked.TryGetValue(group, out (MonotonicTime At, long ShardBytes, (string, long)[]) last)
+    private bool IsDue(GroupId group, long bytes) =>
+        !_walked.TryGetValue(group, out (MonotonicTime At, long ShardBytes, (string, long)[]) last)
         || node.Loop.Now >= last.At + WalkPeriod || Math.Abs(bytes - last.ShardBytes) > last.ShardBytes / 4;
 
     /// <summary>Null at the end of the shard.</summary>
@@ -133,7 +136,8 @@ internal sealed class LargePartitions(NodeCore node, EntityRuntime runtime) : IT
         }
 
         (string, long)[] large =
-            [.. walk.Bytes.Where(each => each.Value > LimitBytes).Select(each => (each.Key.ToStringUtf8(), each.Value))];
+            [.. walk.Bytes.Where(each => each.Value > LimitBytes)
+                .Select(each => (each.Key.ToStringUtf8(), each.Value))];
         _walked[walk.Group] = (node.Loop.Now, walk.ShardBytes, large);
         return null;
     }

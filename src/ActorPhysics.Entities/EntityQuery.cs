@@ -83,7 +83,8 @@ public sealed class EntityQuery<TState>
         }
 
         return await _states.AtOneMomentAsync(
-            isPage: true, states => In(states).ReadPageAsync(page, limit, cancellation), cancellation).ConfigureAwait(false);
+            isPage: true, states =>
+                In(states).ReadPageAsync(page, limit, cancellation), cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -225,7 +226,8 @@ public sealed class EntityQuery<TState>
         EntityStates<TState> once = _states.ReportingOnce();
         EntityPage<TState>? first = _scan is not null ? null : await once.AtOneMomentAsync(
             isPage: true,
-            states => new QueryReader<TState>(states, union, scan: null, gate).ReadPageAsync(null, ShortResult, cancellation),
+            states => new QueryReader<TState>(states, union, scan: null, gate)
+                .ReadPageAsync(null, ShortResult, cancellation),
             cancellation).ConfigureAwait(false);
         using LastingMoment? moment = first is { Next: null } ? null : new LastingMoment(_states.Caller);
         IAsyncEnumerable<KeyValuePair<string, TState>> matches = moment is null

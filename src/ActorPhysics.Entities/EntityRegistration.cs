@@ -12,7 +12,8 @@ public static class EntityRegistration
 {
     /// <summary>Registers an entity type. The cluster creates the space <c>entities</c> if it is missing.</summary>
     /// <param name="name">
-    /// Part of every stored key, so it never changes: 1 to 64 of a-z, 0-9, '-' and '.'. A name such as "stock@warehouse"
+    /// Part of every stored key, so it never changes: 1 to 64 of a-z, 0-9, '-' and '.'. A name such as
+    /// "stock@warehouse"
     /// keeps the entity "7:1234" in one shard with the warehouse "7". See docs/guide/entities-partitions.md.
     /// </param>
     /// <exception cref="ArgumentException">The name is taken or malformed, or the class, a handler or one of their types cannot work. The message says why.</exception>

@@ -1,12 +1,9 @@
-using System.Buffers.Binary;
-using System.Buffers.Text;
 using System.Collections.ObjectModel;
 using System.Diagnostics;
 using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client;
 using ActorPhysics.Client.Overload;
-using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
@@ -142,7 +139,8 @@ public sealed class EntityStates<TState>
             ByteString[] keys = Array.ConvertAll(distinct, _type.KeyOf);
             return keys is []
                 ? ReadOnlyDictionary<string, TState>.Empty
-                : await AtOneMomentAsync(isPage: true, each => ManyStates.ReadAsync(each, keys, cancellation), cancellation)
+                : await AtOneMomentAsync(
+                    isPage: true, each => ManyStates.ReadAsync(each, keys, cancellation), cancellation)
                     .ConfigureAwait(false);
         }
     }
@@ -286,7 +284,8 @@ public sealed class EntityStates<TState>
         }
     }
 
-    internal ReadGate NewGate() => new(_entities, _type, EntityReadKind.State, isOfTransaction: _view is TransactionView);
+    internal ReadGate NewGate() =>
+        new(_entities, _type, EntityReadKind.State, isOfTransaction: _view is TransactionView);
 
     internal ValueTask<TypeRules?> RequireKnownAsync(CancellationToken cancellation) =>
         _entities.RequireKnownAsync(_type, cancellation);
@@ -350,7 +349,8 @@ public sealed class EntityStates<TState>
         ByteString start = prefix == "" ? _scope ?? _type.Prefix : _type.PrefixOf(prefix);
         return _scope is null || start.Span.StartsWith(_scope.Span)
             ? start
-            : throw new ArgumentException($"The ids of this partition begin with '{_type.IdOf(_scope)}'.", nameof(prefix));
+            : throw new ArgumentException(
+                $"The ids of this partition begin with '{_type.IdOf(_scope)}'.", nameof(prefix));
     }
 
     private async Task<TState?> GetAsync(string id, EntityTransaction? transaction, CancellationToken cancellation)

@@ -5,7 +5,6 @@ using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Keys;
-using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Wire.Protos.Entities;
@@ -30,7 +29,8 @@ public sealed class EntityTransaction : IEnclosingTransaction
     {
     }
 
-    private EntityTransaction(EntityClient entities, CopyLoader loads, Flow body, EntityTransaction? outer, bool isShared)
+    private EntityTransaction(
+        EntityClient entities, CopyLoader loads, Flow body, EntityTransaction? outer, bool isShared)
     {
         _entities = entities;
         Loads = loads;
@@ -84,7 +84,9 @@ public sealed class EntityTransaction : IEnclosingTransaction
     /// <summary>Whether one of its calls has changed something so far.</summary>
     internal bool HasChanges => Array.Exists(Copies.All, static copy => copy.Commit?.Outcomes.Count > 0);
 
-    /// <summary>Why a handler's call got no state from a shard. Whatever the handler has made of it does not count.</summary>
+    /// <summary>
+    /// Why a handler's call got no state from a shard. Whatever the handler has made of it does not count.
+    /// </summary>
     internal Exception? ReadFault => _readFault?.SourceException;
 
     /// <summary>Returns a handle whose calls are part of this transaction.</summary>
@@ -226,12 +228,14 @@ public sealed class EntityTransaction : IEnclosingTransaction
         }
     }
 
-    /// <summary>Throws unless the code has awaited all its calls, and seen their failures. Call it after that has returned.</summary>
+    /// <summary>
+    /// Throws unless the code has awaited all its calls, and seen their failures. Call it after that has returned.
+    /// </summary>
     internal async Task RequireAwaitedAsync()
     {
         // The other half is left for the commit.
         var patience = new TimeLimit(Caller.Clock, TimeLimit.Finite(Loads.Deadline.Remaining) / 2);
-        await Calls.WaitForLeftTasksAsync(patience, Caller.Clock, Loads.Cancellation).ConfigureAwait(false);
+        await Calls.WaitForLeftTasksAsync(patience, Caller.Clock, Loads.GetCancellation()).ConfigureAwait(false);
         Calls.ThrowUnseenFailure();
         if (Outer is not null)
         {
@@ -303,7 +307,7 @@ public sealed class EntityTransaction : IEnclosingTransaction
         {
             HandlerResult result = await (_entities.HasNodeCode
                 ? _handlers.RunAsync(this, flow, type, copy, before, message)
-                : RemoteHandlers.RunAsync(Caller, copy, message, Loads.Deadline, Loads.Cancellation))
+                : RemoteHandlers.RunAsync(Caller, copy, message, Loads.Deadline, Loads.GetCancellation()))
                 .ConfigureAwait(false);
             lock (Copies.Gate)
             {

@@ -64,7 +64,8 @@ internal sealed class ShardScan(
 
     private async Task<ShardPart> AskAsync(ShardPart part, CancellationToken cancellation)
     {
-        if (LocalReplica is not null && await LocalReplica(part.Shard, part.Query, Remaining).ConfigureAwait(false) is { } local)
+        if (LocalReplica is not null
+            && await LocalReplica(part.Shard, part.Query, Remaining).ConfigureAwait(false) is { } local)
         {
             return part with { Answer = new ShardAnswer(part.Range, part.Shard, local) };
         }
@@ -72,7 +73,8 @@ internal sealed class ShardScan(
         try
         {
             Reply<ReadOnlyMemory<byte>> reply = await client
-                .ReadShardAsync(part.Shard.Group, KeyScopeCodec.Encode(part.Shard.Range), part.Query, level, Remaining, waitsOutOverload, cancellation)
+                .ReadShardAsync(part.Shard.Group, KeyScopeCodec.Encode(part.Shard.Range), part.Query, level, Remaining,
+                    waitsOutOverload, cancellation)
                 .ConfigureAwait(false);
             return part with { Answer = new ShardAnswer(part.Range, part.Shard, reply) };
         }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Core.Space;
+using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Streams;
 using ActorPhysics.Wire.Space;
 using Google.Protobuf;
@@ -201,9 +202,12 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             new Cursor(page.Range, cursor.Fetched, EndOf(page.Reply), page.Reply.Clock)
             {
                 // After a merge the shard also answers for the ranges of other cursors. An entry without a stream is about the whole shard.
-                Page = new(page.Reply.Entries.Where(entry => entry.Stream.IsEmpty || page.Range.Contains(_kind, entry.Stream.Span))),
+                Page = new(page.Reply.Entries.Where(entry => entry.Stream.IsEmpty || IsIn(page.Range, entry.Stream))),
             });
     }
+
+    private bool IsIn(KeyRange range, ByteString stream) => range.Contains(
+        _kind, source.Space.Space == EntityEnvelope.Name ? EntityEnvelope.PlaceOf(stream.Span) : stream.Span);
 
     private Task<ShardReply[]> ReadPagesAsync(KeyRange range, ReadFeed query, CancellationToken cancellation) =>
         AskAsync(range, new StreamRequest { ReadFeed = query }, cancellation);

@@ -61,7 +61,9 @@ public sealed record KeyOwnership
 
     internal TakenRange? LastTaken { get; private init; }
 
-    /// <summary>Whether the keys are <see cref="PartitionKeys"/>. It follows from the machine, and is not stored.</summary>
+    /// <summary>
+    /// Whether the keys are <see cref="PartitionKeys"/>. It follows from the machine, and is not stored.
+    /// </summary>
     internal bool HasPartitions { get; init; }
 
     /// <summary>What a group owns at its birth.</summary>

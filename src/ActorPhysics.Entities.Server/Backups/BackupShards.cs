@@ -71,7 +71,8 @@ internal sealed class BackupShards(
 
     /// <summary>The key's owner, and the other party of that shard's split or merge. Null if the owner is not known.</summary>
     private static GroupId[]? ShardsOf(ByteString key, ConfigState config) =>
-        config.Spaces.GetValueOrDefault(EntityEnvelope.Name)?.Map.Find(EntityEnvelope.PlaceOf(key.Span)).Group is not { } owner ? null
+        config.Spaces.GetValueOrDefault(EntityEnvelope.Name)?.Map.Find(EntityEnvelope.PlaceOf(key.Span))
+            .Group is not { } owner ? null
         : config.HandoffOf(owner) is { } handoff ? [handoff.Giver, handoff.Taker]
         : [owner];
 

@@ -8,7 +8,6 @@ using ActorPhysics.Entities.Server.Upgrade;
 using ActorPhysics.Nodes.Replicas.Codecs.Backup;
 using ActorPhysics.Nodes.Replicas.StateMachines;
 using ActorPhysics.Protocol.Outbox;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

@@ -8,7 +8,6 @@ using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.Receipts;
 using ActorPhysics.Entities.Server.Machine.Rewinds;
-using ActorPhysics.Entities.Server.Reads;
 using ActorPhysics.Entities.Server.Upgrade.V24;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
@@ -442,7 +441,8 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             state = Runtime.States.Load(tables, key, row);
             state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(row) };
             int most = _retry?.Calls ?? int.MaxValue;
-            while (batch.Count < Math.Min(_calls.Count, most) && _calls[batch.Count] is var next && next.Call.Message is not null && MayFollow(batch, next))
+            while (batch.Count < Math.Min(_calls.Count, most) && _calls[batch.Count] is var next
+                && next.Call.Message is not null && MayFollow(batch, next))
             {
                 if (AwaitsFreshState(next, tables) || !MayGoOnWithRun(next, tables, row, replica.Outbox.Paused))
                 {

@@ -52,7 +52,8 @@ internal sealed class Batch(
     public StoredState State { get; private set; } = stored;
 
     /// <summary>Of <see cref="State"/>, once the shard has taken the commit.</summary>
-    public ulong Version => ReferenceEquals(State.Bytes, _bytesBefore) && State.Items?.HasEdits != true ? head.Version : Commit.Version;
+    public ulong Version =>
+        ReferenceEquals(State.Bytes, _bytesBefore) && State.Items?.HasEdits != true ? head.Version : Commit.Version;
 
     public bool HasFailedRead => _items?.HasFailedRead == true;
 
@@ -61,7 +62,9 @@ internal sealed class Batch(
     /// <summary>The unique values that the batch takes. It then has one call.</summary>
     public UniqueClaim[] Claims { get; private set; } = [];
 
-    /// <summary>Why the first call could not check its unique values, or read another entity; null if it could.</summary>
+    /// <summary>
+    /// Why the first call could not check its unique values, or read another entity; null if it could.
+    /// </summary>
     public string? ClaimFailure { get; private set; }
 
     public EntityMarks Marks { get; init; }
@@ -123,7 +126,8 @@ internal sealed class Batch(
         if (!_hasOpenedTransaction)
         {
             _hasOpenedTransaction = true;
-            Transaction.Begin(EntityQueries.WithoutCallers(new EntityRow(head) { State = _bytesBefore }, key: []), State, Commit);
+            Transaction.Begin(
+                EntityQueries.WithoutCallers(new EntityRow(head) { State = _bytesBefore }, key: []), State, Commit);
         }
 
         return Transaction.Root;
@@ -158,7 +162,8 @@ internal sealed class Batch(
 
             EntityTransaction? inner = _running.Flow.Transaction;
             GainedValue[] gained = type is null ? [] : UniqueValues.GainedBy(type, before.Bytes, State.Bytes);
-            string? obstacle = inner?.ReadFault?.Message ?? (calls[0].IsEarlyAnswer && (gained is not [] || inner is not null)
+            string? obstacle = inner?.ReadFault?.Message
+                ?? (calls[0].IsEarlyAnswer && (gained is not [] || inner is not null)
                 ? "a transaction cannot hold a request in its lane, so the answer must be logged first"
                 : null);
             if (obstacle is not null || (gained is not [] && Results.Count > 0))
@@ -359,7 +364,9 @@ internal sealed class Batch(
         return new Outcome { Reply = outcome.Reply };
     }
 
-    /// <summary>Takes a handler's unique values, and the changes of its calls. Returns why its outcome cannot count.</summary>
+    /// <summary>
+    /// Takes a handler's unique values, and the changes of its calls. Returns why its outcome cannot count.
+    /// </summary>
     private async ValueTask<RequestException?> ConcludeAsync(
         EntityTransaction? inner, Outcome outcome, Exception? fault, GainedValue[] gained)
     {

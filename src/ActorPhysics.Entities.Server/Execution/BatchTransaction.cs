@@ -46,7 +46,9 @@ internal sealed class BatchTransaction
 
     public EntityTransaction Root { get; }
 
-    /// <summary>Whether a handler has read an entity past another transaction's hold, so that nothing may commit.</summary>
+    /// <summary>
+    /// Whether a handler has read an entity past another transaction's hold, so that nothing may commit.
+    /// </summary>
     public bool HasYielded => Root.Loads.HasYielded;
 
     /// <summary>Of all that the handlers have done to other entities.</summary>
@@ -55,7 +57,9 @@ internal sealed class BatchTransaction
     /// <summary>A watcher would not see a deletion that a later outcome of the same commit undoes.</summary>
     public bool HasDeleted { get; private set; }
 
-    /// <summary>Returns the transaction for another attempt, and begins to take its holds on all entities of this one.</summary>
+    /// <summary>
+    /// Returns the transaction for another attempt, and begins to take its holds on all entities of this one.
+    /// </summary>
     /// <param name="held">Ends when it has them, or has given up.</param>
     public BatchTransaction Retry(EntityRuntime runtime, out Task held)
     {

@@ -11,7 +11,8 @@ namespace ActorPhysics.Entities.Server.Execution;
 internal static class EntityLoads
 {
     /// <param name="mayBeStale">Whether the replica may answer without asking a quorum.</param>
-    public static void Read(EntityShard shard, ReplicaActor leader, ByteString key, bool mayBeStale, Action<PeerAnswer> answer)
+    public static void Read(
+        EntityShard shard, ReplicaActor leader, ByteString key, bool mayBeStale, Action<PeerAnswer> answer)
     {
         var query = new EntityRequest { Key = key, Load = true };
 

@@ -101,7 +101,8 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
 
         if (call.Load is { Insists: true, DurationMs: var holdMs })
         {
-            _holdsUntil = MonotonicTime.Max(_holdsUntil, Loop.Now + TimeSpan.FromMilliseconds(Math.Min(holdMs, Activation.LongestHoldMs)) + HoldMemory);
+            _holdsUntil = MonotonicTime.Max(_holdsUntil, Loop.Now
+                + TimeSpan.FromMilliseconds(Math.Min(holdMs, Activation.LongestHoldMs)) + HoldMemory);
         }
 
         if (call.Load is { PassesQueue: true } load && activation?.FindRival(load) is null

@@ -32,6 +32,8 @@ internal sealed class HeldRetry
 
     public BatchTransaction Transaction { get; }
 
-    /// <summary>Until then the activation serves only loads, so that nobody who holds something waits for this batch.</summary>
+    /// <summary>
+    /// Until then the activation serves only loads, so that nobody who holds something waits for this batch.
+    /// </summary>
     public bool IsReady { get; private set; }
 }

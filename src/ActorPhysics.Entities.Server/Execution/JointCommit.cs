@@ -1,6 +1,5 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Transactions;
-using ActorPhysics.Core.Transactions;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Queries;
 using ActorPhysics.Entities.Transactions;
@@ -15,7 +14,9 @@ namespace ActorPhysics.Entities.Server.Execution;
 /// Commits or checks a batch in one transaction with the locks of its unique values, and the entities that its
 /// handlers have called.
 /// </summary>
-/// <param name="answer">Is called on the shard's loop, with what the replica would have answered to the request alone.</param>
+/// <param name="answer">
+/// Is called on the shard's loop, with what the replica would have answered to the request alone.
+/// </param>
 internal sealed class JointCommit(EntityShard shard, EntityRequest request, Action<PeerAnswer> answer)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -64,7 +65,8 @@ internal sealed class JointCommit(EntityShard shard, EntityRequest request, Acti
     {
         if (outcome.Fate != TransactionFate.Aborted)
         {
-            answer(outcome.IsCommitted ? AnswerOf(Verdict.Done) : PeerAnswer.Failed(ResponseOutcome.Unknown, outcome.Detail));
+            answer(outcome.IsCommitted ? AnswerOf(Verdict.Done)
+                : PeerAnswer.Failed(ResponseOutcome.Unknown, outcome.Detail));
         }
         else if (outcome.Reason == AbortReason.Refused)
         {
@@ -72,9 +74,11 @@ internal sealed class JointCommit(EntityShard shard, EntityRequest request, Acti
         }
         else
         {
-            // An abort does not say whether the call's timer is gone. If nothing is wrong here, another entity has changed.
+            // An abort does not say whether the call's timer is gone. If nothing is wrong here, another entity has
+            // changed.
             var check = new EntityRequest { Key = request.Key, Check = request.Commit ?? request.Check };
-            shard.Ask(check, own => answer(own is { IsDone: true, Result.Span: [(byte)Verdict.Done] } ? AnswerOf(Verdict.Conflict) : own));
+            shard.Ask(check, own =>
+                answer(own is { IsDone: true, Result.Span: [(byte)Verdict.Done] } ? AnswerOf(Verdict.Conflict) : own));
         }
     }
 }

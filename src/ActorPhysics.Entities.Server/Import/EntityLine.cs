@@ -127,7 +127,8 @@ internal sealed record EntityLine(ByteString Key, ulong Version, ByteString Stat
 
     /// <inheritdoc cref="KeyOf"/>
     public static ByteString PrefixOf(string? type, string? start) =>
-        ByteString.CopyFromUtf8($"{RequireType(type)}/{(string.IsNullOrEmpty(start) ? "" : Names.Require(start, "id"))}");
+        ByteString.CopyFromUtf8(
+            $"{RequireType(type)}/{(string.IsNullOrEmpty(start) ? "" : Names.Require(start, "id"))}");
 
     /// <exception cref="FormatException">The text is no state.</exception>
     public static ByteString ParseState(string json)

@@ -18,7 +18,9 @@ internal abstract class EntityFeedCheck(FeedSource source, ByteString tag) : Fee
     public static KeyRange RangeOf(HashPoint point) =>
         KeyRange.TryCreate(KeyPoint.At(point), KeyPoint.At(new HashPoint(unchecked(point.Value + 1)))) ?? KeyRange.All;
 
-    /// <summary>It begins with the point by which the entity is sharded. In a partition, the key's hash follows.</summary>
+    /// <summary>
+    /// It begins with the point by which the entity is sharded. In a partition, the key's hash follows.
+    /// </summary>
     public static ByteString SubjectOf(ByteString key)
     {
         Span<byte> hashes = stackalloc byte[2 * sizeof(ulong)];

@@ -86,7 +86,8 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
         while (true)
         {
             (KeyRange Range, ScanPage Page)[] pages = await (View?.ScanAsync(scan, _deadline, cancellation)
-                ?? caller.Pages.ScanAsync(scan, ReadLevel.Strong, _deadline.Remaining, cancellation)).ConfigureAwait(false);
+                ?? caller.Pages.ScanAsync(scan, ReadLevel.Strong, _deadline.Remaining, cancellation))
+                .ConfigureAwait(false);
             if (!Array.Exists(pages, each => each.Page.IsIndexIncomplete))
             {
                 RowsReceived += pages.Sum(each => each.Page.Rows.Count + each.Page.Outdated.Count);
@@ -120,5 +121,6 @@ internal sealed class EntityScan(EntityCaller caller, TimeSpan timeout, ReadGate
     public static ByteString PlaceOf(EntityRow row) => row.Position.IsEmpty ? row.Key : row.Position;
 
     /// <summary>The last key or position that a page with more to come speaks of.</summary>
-    public static ByteString EndOf(ScanPage page) => page.PassedThrough.IsEmpty ? PlaceOf(page.Rows[^1]) : page.PassedThrough;
+    public static ByteString EndOf(ScanPage page) =>
+        page.PassedThrough.IsEmpty ? PlaceOf(page.Rows[^1]) : page.PassedThrough;
 }

@@ -87,7 +87,8 @@ public static class EntityRequests
             Operation.History => hasKey && request.History is { After: >= 0 and < long.MaxValue },
             Operation.DetailsBefore => hasKey && request.DetailsBefore >= 0,
             Operation.Scan => IsValid(request.Scan)
-                && (request.Key.IsEmpty || request.Key.Span.SequenceEqual(EntityEnvelope.ScopeOf(request.Scan.Prefix.Span))),
+                && (request.Key.IsEmpty
+                    || request.Key.Span.SequenceEqual(EntityEnvelope.ScopeOf(request.Scan.Prefix.Span))),
             Operation.Report => request is { Key.IsEmpty: true, Report.Now: < MaxTime } && IsKey(request.Report.Prefix.Span),
             Operation.Unsettled => request.Key.IsEmpty && request.Unsettled.From.Span.SequenceCompareTo(request.Unsettled.End.Span) < 0,
             Operation.CountAt => request is { Key.IsEmpty: true, CountAt: <= MaxTime },

@@ -12,11 +12,14 @@ internal static class OneMoment
     // The wait for a moment is as long as many short reads.
     private const int TriesOfPresent = 3;
 
-    /// <summary>Reads the present if that does not change meanwhile, and otherwise a moment that the shards keep.</summary>
+    /// <summary>
+    /// Reads the present if that does not change meanwhile, and otherwise a moment that the shards keep.
+    /// </summary>
     /// <inheritdoc cref="Present.ConfirmAsync" path="/param"/>
     /// <inheritdoc cref="ReadPastAsync" path="/exception"/>
     public static async Task<T> ReadAsync<T>(
-        EntityCaller caller, TimeSpan timeout, bool isPage, Func<IShardView, Task<T>> read, CancellationToken cancellation)
+        EntityCaller caller, TimeSpan timeout, bool isPage, Func<IShardView, Task<T>> read,
+        CancellationToken cancellation)
     {
         for (int tries = 1; ; tries++)
         {

@@ -36,7 +36,8 @@ internal sealed class Present(EntityCaller caller) : IShardView
         // A transaction that a shard had applied before this round was prepared in all, and so each has awaited it.
         _mayTearTransaction |= !Array.TrueForAll(pages, each => Array.Exists(
             _clocksBefore, before => before.Range == each.Range && each.Page.LastDecided <= before.Clock));
-        return Array.TrueForAll(pages, static each => each.Page.HasClock) && _log is not { IsFull: true, HasMoved: true }
+        return Array.TrueForAll(pages, static each => each.Page.HasClock)
+            && _log is not { IsFull: true, HasMoved: true }
             ? pages
             : throw Changed();
     }

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using ActorPhysics.Client;
-using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
@@ -80,7 +79,9 @@ internal sealed class StateList<TState>(Scan first, IndexSearch? search, int lim
         return new EntityPage<TState>(items, next is null ? null : Base64Url.EncodeToString([.. moment, .. next.Span]));
     }
 
-    /// <summary>Returns the last key that was looked at if the page is full before the rows end; otherwise null.</summary>
+    /// <summary>
+    /// Returns the last key that was looked at if the page is full before the rows end; otherwise null.
+    /// </summary>
     private ByteString? Fill(EntityStates<TState> states, OrderedDictionary<string, TState> items, List<EntityRow> rows)
     {
         for (int i = 0; i < rows.Count; i++)

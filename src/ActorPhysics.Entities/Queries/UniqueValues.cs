@@ -9,7 +9,6 @@ using ActorPhysics.Entities.Migration;
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Serialization.Stored;
-using ActorPhysics.Wire.Machines;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 

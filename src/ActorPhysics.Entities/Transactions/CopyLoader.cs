@@ -29,7 +29,9 @@ internal sealed class CopyLoader(
     /// <summary>Whether it has read past another's hold, or past its round, and so must not commit.</summary>
     public bool HasYielded { get; private set; }
 
-    /// <summary>The confirmed read of the idempotency key's stored reply. No handler runs until it has found none.</summary>
+    /// <summary>
+    /// The confirmed read of the idempotency key's stored reply. No handler runs until it has found none.
+    /// </summary>
     public Task<CallReply?> FirstReply { get; set; } = Task.FromResult<CallReply?>(null);
 
     /// <summary>Null unless it has joined the lane. Read it after the attempt has ended.</summary>
@@ -37,7 +39,7 @@ internal sealed class CopyLoader(
 
     public TimeLimit Deadline => deadline();
 
-    public CancellationToken Cancellation => cancellation;
+    public CancellationToken GetCancellation() => cancellation;
 
     /// <param name="copies">In the order of their keys.</param>
     public Task HoldAllAsync(EntityCopy[] copies, TimeLimit limit) => Holds.TakeAsync(
@@ -68,7 +70,8 @@ internal sealed class CopyLoader(
             cancellation.ThrowIfCancellationRequested();
             if (!turn.IsCompleted)
             {
-                throw new RequestTimedOutException($"The transaction did not get its turn at '{copy.Key.ToStringUtf8()}'.");
+                throw new RequestTimedOutException(
+                    $"The transaction did not get its turn at '{copy.Key.ToStringUtf8()}'.");
             }
 
             round = await turn.ConfigureAwait(false);
@@ -79,15 +82,18 @@ internal sealed class CopyLoader(
         }
 
         // Only its activation knows what has ended the waits of a process.
-        if (Seat is null && !type.IsProcess && (PassesQueues ? hold.DurationMs == 0 : UnconfirmedLoads.AreAllowedBy(hold))
-            && await caller.Shards.TryPeekAsync(copy.Key, Deadline.Remaining, cancellation).ConfigureAwait(false) is { } near)
+        if (Seat is null && !type.IsProcess
+            && (PassesQueues ? hold.DurationMs == 0 : UnconfirmedLoads.AreAllowedBy(hold))
+            && await caller.Shards.TryPeekAsync(copy.Key, Deadline.Remaining, cancellation)
+            .ConfigureAwait(false) is { } near)
         {
             copy.Begin(caller, near);
             return;
         }
 
         // The entity's holder may be waiting for what this attempt, or its round, holds.
-        bool yields = PassesQueues || ((hold.DurationMs > 0 || round is not null) && caller.Shards.IsUpgraded(copy.Key));
+        bool yields = PassesQueues
+            || ((hold.DurationMs > 0 || round is not null) && caller.Shards.IsUpgraded(copy.Key));
         Hold wanted = PassesQueues ? new Hold { Transaction = hold.Transaction, PassesQueue = true } : hold;
         await copy.LoadAsync(caller, wanted, yields, Deadline, cancellation).ConfigureAwait(false);
         if (copy.HasYielded)
@@ -110,11 +116,15 @@ internal sealed class CopyLoader(
         }
     }
 
-    /// <summary>Whether a confirmed read finds another version of an entity that was loaded without confirmation.</summary>
+    /// <summary>
+    /// Whether a confirmed read finds another version of an entity that was loaded without confirmation.
+    /// </summary>
     public async Task<bool> HasStaleReadsAsync(EntityCopy[] copies)
     {
-        EntityCopy[] loaded = UnconfirmedLoads.AreAllowedBy(hold) ? Array.FindAll(copies, copy => copy.Row is not null) : [];
-        IEnumerable<Task<EntityRow>> reads = loaded.Select(copy => caller.LoadAsync(copy.Key, Deadline.Remaining, cancellation));
+        EntityCopy[] loaded = UnconfirmedLoads.AreAllowedBy(hold) ? Array.FindAll(copies, copy => copy.Row is not null)
+            : [];
+        IEnumerable<Task<EntityRow>> reads =
+            loaded.Select(copy => caller.LoadAsync(copy.Key, Deadline.Remaining, cancellation));
         EntityRow[] rows = await Task.WhenAll(reads).ConfigureAwait(false);
         return loaded.Zip(rows).Any(each => each.First.Row!.Version != each.Second.Version);
     }
@@ -128,7 +138,10 @@ internal sealed class CopyLoader(
         }
     }
 
-    /// <summary>Joins the lane at the first hot entity. From then on every entity waits for the turn, since the round may have changed it.</summary>
+    /// <summary>
+    /// Joins the lane at the first hot entity. From then on every entity waits for the turn, since the round may have
+    /// changed it.
+    /// </summary>
     private Seat? SeatFor(ByteString key, TransactionCopies copies)
     {
         lock (copies.Gate)

@@ -81,7 +81,8 @@ internal sealed class EntityCopy(ByteString key)
 
             if (row.MachineVersion < EntityVersions.Release07 && EntityEnvelope.HasPartition(key))
             {
-                throw new EntityException(EntityFailure.IncompatibleState, "Partitions need release 0.7.0 on all nodes.");
+                throw new EntityException(
+                    EntityFailure.IncompatibleState, "Partitions need release 0.7.0 on all nodes.");
             }
 
             Begin(caller, row);
@@ -141,7 +142,8 @@ internal sealed class EntityCopy(ByteString key)
     {
         try
         {
-            var release = new EntityCall { Key = key, Release = new Hold { Transaction = hold.Transaction, DurationMs = hold.DurationMs } };
+            var held = new Hold { Transaction = hold.Transaction, DurationMs = hold.DurationMs };
+            var release = new EntityCall { Key = key, Release = held };
             await caller.SendAsync(release, TimeSpan.FromMilliseconds(hold.DurationMs), CancellationToken.None).ConfigureAwait(false);
             return true;
         }

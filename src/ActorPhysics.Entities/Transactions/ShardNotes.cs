@@ -62,9 +62,11 @@ internal sealed class ShardNotes(EntityCaller caller)
     {
         try
         {
-            var load = new EntityCall { Key = key, Load = new Hold { RunsOnNodes = true, Yields = true, PassesQueue = true } };
+            var load =
+                new EntityCall { Key = key, Load = new Hold { RunsOnNodes = true, Yields = true, PassesQueue = true } };
             Reply<ReadOnlyMemory<byte>> row =
-                await caller.SendAsync(load, caller.Client.Options.AttemptTimeout, CancellationToken.None).ConfigureAwait(false);
+                await caller.SendAsync(load, caller.Client.Options.AttemptTimeout, CancellationToken.None)
+                    .ConfigureAwait(false);
             OnLoaded(key, EntityRow.Parser.ParseFrom(row.Result.Span));
         }
         catch (Exception fault) when (fault is RequestException or ObjectDisposedException)

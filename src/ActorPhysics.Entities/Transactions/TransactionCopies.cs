@@ -113,7 +113,9 @@ internal sealed class TransactionCopies(EntityCaller caller, TransactionCopies? 
         }
     }
 
-    /// <summary>As <see cref="TryConclude"/>, for a handler that has thrown. Only what its calls have read counts.</summary>
+    /// <summary>
+    /// As <see cref="TryConclude"/>, for a handler that has thrown. Only what its calls have read counts.
+    /// </summary>
     public bool TryConcludeFailure(TransactionCopies? inner)
     {
         lock (Gate)

@@ -70,7 +70,8 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
             return await (
                 entities.Caller.Meter?.MeasureAsync(key, message, entities.Caller.Clock, HandleAsync) ?? HandleAsync()).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is not (RefusedException or EntityException) && fault != flow.Transaction?.ReadFault)
+        catch (Exception fault)
+            when (fault is not (RefusedException or EntityException) && fault != flow.Transaction?.ReadFault)
         {
             throw Failed(fault);
         }

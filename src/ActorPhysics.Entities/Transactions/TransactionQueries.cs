@@ -9,7 +9,9 @@ using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Transactions;
 
-/// <summary>The stored pages that one attempt has read of partitions. Its commit reads them again. Thread-safe.</summary>
+/// <summary>
+/// The stored pages that one attempt has read of partitions. Its commit reads them again. Thread-safe.
+/// </summary>
 internal sealed class TransactionQueries(EntityCaller caller)
 {
     // Every replica repeats each of them.
@@ -44,11 +46,13 @@ internal sealed class TransactionQueries(EntityCaller caller)
             if (_checks.Count == MaxPages)
             {
                 throw new EntityException(
-                    EntityFailure.TooLarge, $"The queries of a transaction read up to {MaxPages} pages. Use a snapshot.");
+                    EntityFailure.TooLarge,
+                    $"The queries of a transaction read up to {MaxPages} pages. Use a snapshot.");
             }
 
             _checks.Add(EntitySteps.Expect(
-                ShardPages.RequestOf(new Scan(scan) { IsCheck = true }), EntityRequests.Encode(ScanRules.ToCheck(page))));
+                ShardPages.RequestOf(new Scan(scan) { IsCheck = true }), EntityRequests.Encode(
+                    ScanRules.ToCheck(page))));
             _logs.TryAdd(scan.Prefix, new ReadLog(caller, scan.Prefix));
             _logs[scan.Prefix].Add(scan, pages);
         }

@@ -71,7 +71,8 @@ internal sealed class TransactionRunner<T>(
             long began = Caller.Clock.GetTimestamp();
             try
             {
-                await attempt.Loads.HoldAllAsync(Array.ConvertAll(held, attempt.Copies.Open), _deadline).ConfigureAwait(false);
+                await attempt.Loads.HoldAllAsync(Array.ConvertAll(held, attempt.Copies.Open), _deadline)
+                    .ConfigureAwait(false);
                 bool isOnCallersThread = key is null && number == 1;
                 (T? result, ExceptionDispatchInfo? failure) = await RunBodyAsync(attempt, isOnCallersThread).ConfigureAwait(false);
                 if (await attempt.Loads.FirstReply.ConfigureAwait(false) is { } late)
@@ -150,7 +151,8 @@ internal sealed class TransactionRunner<T>(
 
         attempt.Loads.FirstReply = key.FirstReplyAsync(_deadline.Remaining, cancellation);
         bool goesAhead = mayGoAhead && await key.LooksUnusedAsync(_deadline.Remaining, cancellation).ConfigureAwait(false);
-        return goesAhead && !attempt.Loads.FirstReply.IsCompleted ? null : await attempt.Loads.FirstReply.ConfigureAwait(false);
+        return goesAhead && !attempt.Loads.FirstReply.IsCompleted ? null
+            : await attempt.Loads.FirstReply.ConfigureAwait(false);
     }
 
     /// <summary>Returns the offer that has committed; null if the body must run again.</summary>
@@ -170,7 +172,8 @@ internal sealed class TransactionRunner<T>(
             }
 
             offer = OfferOf(attempt, result, failure);
-            return offer.IsEmpty || await TryCommitAsync(offer, attempt.Loads.Seat).ConfigureAwait(false) ? offer : null;
+            return offer.IsEmpty || await TryCommitAsync(offer, attempt.Loads.Seat).ConfigureAwait(false) ? offer
+                : null;
         }
         catch (Exception fault) when (MayComeFromStaleRead(fault, wasOffered: offer is not null))
         {
@@ -245,7 +248,8 @@ internal sealed class TransactionRunner<T>(
     {
         EntityCopy[] seen = attempt.End(keepsChanges: failure is null);
         EntityCopy.LinkErasures(seen);
-        return new Offer(seen, key?.ToStep(attempt, seen, failure?.SourceException, () => Encode(result)), attempt.Queries);
+        return new Offer(
+            seen, key?.ToStep(attempt, seen, failure?.SourceException, () => Encode(result)), attempt.Queries);
     }
 
     private async Task<bool> TryCommitAsync(Offer offer, Seat? seat)

@@ -46,7 +46,9 @@ internal sealed class HandlerRun(
         }
     }
 
-    /// <summary>Returns the transaction of the handler's calls to other entities. Call it after <see cref="Enter()"/>.</summary>
+    /// <summary>
+    /// Returns the transaction of the handler's calls to other entities. Call it after <see cref="Enter()"/>.
+    /// </summary>
     public EntityTransaction OpenTransaction()
     {
         if (services.Enclosing is { } enclosing)

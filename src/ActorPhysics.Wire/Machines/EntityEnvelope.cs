@@ -25,7 +25,8 @@ internal static class EntityEnvelope
 
     /// <inheritdoc cref="PlaceOf(ReadOnlySpan{byte})"/>
     public static ReadOnlyMemory<byte> PlaceOf(ByteString key) =>
-        key.Span.Overlaps(PlaceOf(key.Span), out int start) ? key.Memory.Slice(start, PlaceOf(key.Span).Length) : key.Memory;
+        key.Span.Overlaps(PlaceOf(key.Span), out int start) ? key.Memory.Slice(start, PlaceOf(key.Span).Length)
+            : key.Memory;
 
     /// <inheritdoc cref="PartitionKeys.ScopeOf"/>
     public static ReadOnlySpan<byte> ScopeOf(ReadOnlySpan<byte> key) => PartitionKeys.ScopeOf(key);

@@ -39,7 +39,8 @@ public sealed class EntityRunTests
     [Fact]
     public void Queries_in_transactions_of_handlers_and_callers_fit_a_serial_order()
     {
-        foreach (ulong seed in Enumerable.Range(1, int.Parse(Environment.GetEnvironmentVariable("WARDS") ?? "12")).Select(seed => (ulong)seed))
+        foreach (ulong seed in Enumerable.Range(1, 12)
+            .Select(seed => (ulong)seed))
         {
             SpacePlan plan = EntitySwarm.Draw(seed, (run, random) => new WardWorkload(run, random));
             SimulationResult result = SpaceRun.Execute(plan).Outcome;

@@ -35,7 +35,8 @@ internal static class HotelPlots
             }
         }
 
-        Task[] all = [.. Enumerable.Range(0, callers).Select(caller => world.Begin(() => RepeatAsync(caller), caller % 3))];
+        Task[] all =
+            [.. Enumerable.Range(0, callers).Select(caller => world.Begin(() => RepeatAsync(caller), caller % 3))];
         world.Stage.Until(() => all.All(each => each.IsCompleted));
         Assert.All(all, each => each.GetAwaiter().GetResult());
     }

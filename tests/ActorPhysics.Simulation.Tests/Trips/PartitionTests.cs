@@ -24,7 +24,8 @@ public sealed class PartitionTests
         Assert.Equal(1, trips);
         Assert.Equal(30, world.Await(() => world.Rooms(hotel).ListAsync()).Items.Count);
         Assert.Equal(30, world.Await(() => world.Rooms(hotel).FindAsync(room => room.Kind, "single")).Items.Count);
-        Assert.Equal(31, world.Await(() => world.Client.States<RoomState>().Where(room => room.Price > 0).CountAsync()));
+        Assert.Equal(
+            31, world.Await(() => world.Client.States<RoomState>().Where(room => room.Price > 0).CountAsync()));
     });
 
     [Theory]
@@ -84,7 +85,8 @@ public sealed class PartitionTests
             EntityClient client = world.ClientOf(side + 1);
             return world.Begin(() => client.TransactAsync(async transaction =>
             {
-                bool isEmpty = (await client.States<RoomState>().InPartition(hotels[side]).ListAsync()).Items.Count == 0;
+                bool isEmpty =
+                    (await client.States<RoomState>().InPartition(hotels[side]).ListAsync()).Items.Count == 0;
                 await (isEmpty
                     ? transaction.Get<Room>($"{hotels[1 - side]}:{side}").AskAsync(new SetRoom(1))
                     : Task.CompletedTask);
@@ -94,7 +96,7 @@ public sealed class PartitionTests
 
         Task<bool>[] calls = [Begin(0), Begin(1)];
 
-        Assert.Single(calls, world.Stage.Await);
+        Assert.Single(calls.Select(world.Stage.Await), isDone => isDone);
     });
 
     [Fact]
@@ -114,7 +116,8 @@ public sealed class PartitionTests
     [Fact]
     public void A_transaction_that_is_too_wide_is_refused_at_once() => Hotel.Play(world =>
     {
-        EntityException refusal = world.Await(() => Assert.ThrowsAsync<EntityException>(() => world.Client.TransactAsync(
+        EntityException refusal =
+            world.Await(() => Assert.ThrowsAsync<EntityException>(() => world.Client.TransactAsync(
             _ => world.Client.States<PurseState>().GetManyAsync(Enumerable.Range(0, 10_001).Select(id => $"{id}")))));
 
         Assert.Equal(EntityFailure.TooLarge, refusal.Failure);

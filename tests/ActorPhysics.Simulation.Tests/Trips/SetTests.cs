@@ -12,7 +12,8 @@ public sealed class SetTests
         EntityStates<PurseState> purses = world.Client.States<PurseState>();
         world.Await(() => purses.ListAsync());
 
-        double trips = world.Count(async () => Assert.Equal(ids, (await purses.GetManyAsync([.. ids, "none", ids[0]])).Keys));
+        double trips =
+            world.Count(async () => Assert.Equal(ids, (await purses.GetManyAsync([.. ids, "none", ids[0]])).Keys));
 
         Assert.Equal(1, trips);
         Assert.Empty(world.Await(() => purses.GetManyAsync([])));
@@ -45,12 +46,14 @@ public sealed class SetTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void A_stream_outlasts_a_pause_and_a_lost_moment_unless_its_results_have_changed(bool isLost, bool changes) =>
+    public void A_stream_outlasts_a_pause_and_a_lost_moment_unless_its_results_have_changed(
+        bool isLost, bool changes) =>
         Hotel.Play(world =>
         {
             EntityStates<PurseState> purses = world.Client.States<PurseState>();
             world.Await(() => purses.CreateAllAsync(
-                Enumerable.Range(1, 1100).Select(coins => new PurseState { Coins = coins }), purse => $"a{purse.Coins:d4}"));
+                Enumerable.Range(1, 1100).Select(coins => new PurseState { Coins = coins }), purse =>
+                    $"a{purse.Coins:d4}"));
             IAsyncEnumerator<KeyValuePair<string, PurseState>> stream =
                 purses.Scan(_ => true).ReadAllAsync().GetAsyncEnumerator();
             Assert.True(world.Await(() => stream.MoveNextAsync().AsTask()));
@@ -74,7 +77,8 @@ public sealed class SetTests
 
             if (changes)
             {
-                Assert.Equal(EntityFailure.Cliff, world.Await(() => Assert.ThrowsAsync<EntityException>(CountRestAsync)).Failure);
+                Assert.Equal(EntityFailure.Cliff, world.Await(
+                    () => Assert.ThrowsAsync<EntityException>(CountRestAsync)).Failure);
             }
             else
             {
@@ -86,7 +90,8 @@ public sealed class SetTests
     public void Creating_takes_few_entries_and_a_repeat_overwrites_nothing() => Hotel.Play(world =>
     {
         EntityStates<PurseState> purses = world.Client.States<PurseState>();
-        IEnumerable<PurseState> Some(int count) => Enumerable.Range(1, count).Select(coins => new PurseState { Coins = coins });
+        IEnumerable<PurseState> Some(int count) =>
+            Enumerable.Range(1, count).Select(coins => new PurseState { Coins = coins });
         List<CreateProgress> reports = [];
 
         ulong[] entries = world.EntriesDuring(() => purses.CreateAllAsync(Some(2000), purse => $"n{purse.Coins}"));
@@ -110,12 +115,14 @@ public sealed class SetTests
             some.Select(each => new RoomState { Price = each.Price, Guest = each.Guest }), room => $"h:{room.Price}");
 
         CreateProgress done = world.Await(() => CreateAsync((1, "anna"), (2, "ben"), (3, "cleo")));
-        RefusedException stored = world.Await(() => Assert.ThrowsAsync<RefusedException>(() => CreateAsync((4, "ben"))));
+        RefusedException stored =
+            world.Await(() => Assert.ThrowsAsync<RefusedException>(() => CreateAsync((4, "ben"))));
         world.Await(() => Assert.ThrowsAsync<RefusedException>(() => CreateAsync((5, "dan"), (6, "dan"))));
 
         Assert.Equal(new CreateProgress(Created: 2, Skipped: 1), done);
         Assert.Contains("room@hotel/h:4", stored.Message);
-        Assert.Equal(["h:3", "h:2"], world.Await(() => world.Rooms("h").OrderByDescending(room => room.Price).ReadAsync()).Items.Keys);
+        Assert.Equal(["h:3", "h:2"], world.Await(
+            () => world.Rooms("h").OrderByDescending(room => room.Price).ReadAsync()).Items.Keys);
     });
 
     private sealed class Reports(List<CreateProgress> all) : IProgress<CreateProgress>

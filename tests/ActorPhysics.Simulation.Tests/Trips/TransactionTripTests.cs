@@ -10,16 +10,19 @@ public sealed class TransactionTripTests
     [Theory]
     [InlineData(false, 2)]
     [InlineData(true, 3)]
-    public void A_transfer_takes_only_the_trips_of_its_commit_and_its_key(bool hasKey, double trips) => TransactionPlots.Play(world =>
+    public void A_transfer_takes_only_the_trips_of_its_commit_and_its_key(bool hasKey, double trips) =>
+        TransactionPlots.Play(world =>
     {
         (string Payer, string Payee)[] pairs =
-            [.. Enumerable.Range(0, Samples + 1).Select(_ => (world.NewPurse(shard: 1, coins: 1), world.NewPurse(shard: 2, coins: 1)))];
+            [.. Enumerable.Range(0, Samples + 1)
+                .Select(_ => (world.NewPurse(shard: 1, coins: 1), world.NewPurse(shard: 2, coins: 1)))];
 
         // A heartbeat tells the followers that the last entry is committed.
         world.Stage.Pass(TimeSpan.FromSeconds(1));
 
         double Count(int number) => world.Count(() => world.Client.TransactAsync(
-            hasKey ? $"key {number}" : null, "", transaction => transaction.TransferAsync(pairs[number].Payer, pairs[number].Payee)));
+            hasKey ? $"key {number}" : null, "", transaction =>
+                transaction.TransferAsync(pairs[number].Payer, pairs[number].Payee)));
 
         Assert.Equal(4, Count(Samples));
         Assert.Equal(Enumerable.Repeat(trips, Samples), Enumerable.Range(0, Samples).Select(Count).ToArray());
@@ -41,7 +44,8 @@ public sealed class TransactionTripTests
             }
         }
 
-        Task[] narrow = [.. Enumerable.Range(0, 3).Select(node => world.Begin(() => RepeatAsync(world.ClientOf(node)), node))];
+        Task[] narrow =
+            [.. Enumerable.Range(0, 3).Select(node => world.Begin(() => RepeatAsync(world.ClientOf(node)), node))];
         world.Count(() => world.Client.TransactAsync(async transaction =>
         {
             await Task.WhenAll(purses.Select(purse => transaction.AddAsync(purse, 1)));
@@ -50,7 +54,8 @@ public sealed class TransactionTripTests
         hasEnded = true;
         world.Stage.Until(() => narrow.All(each => each.IsCompleted));
 
-        Assert.Equal(600 + next, world.Await(() => world.Client.States<PurseState>().GetManyAsync(purses)).Values.Sum(purse => purse.Coins));
+        Assert.Equal(600 + next, world.Await(() => world.Client.States<PurseState>().GetManyAsync(purses))
+            .Values.Sum(purse => purse.Coins));
     });
 
     [Fact]

@@ -92,7 +92,9 @@ internal static class ChangeFeed
         return reply;
     }
 
-    /// <summary>Adds each state with the scan's prefix that the feed has after <see cref="Scan.ChangedSince"/>.</summary>
+    /// <summary>
+    /// Adds each state with the scan's prefix that the feed has after <see cref="Scan.ChangedSince"/>.
+    /// </summary>
     public static void ReadChanges(EntityTables tables, Scan scan, ScanPage page)
     {
         ulong since = scan.ChangedSince;

@@ -113,7 +113,8 @@ internal static class OrderedRows
 
     /// <summary>It ends with the length of the entity's key, by which a split finds that.</summary>
     private static byte[] KeyOf(byte[] head, byte[] sortKey, ReadOnlySpan<byte> entity, bool isDescending) =>
-        [.. head, .. SortKeys.PositionOf(sortKey, entity, isDescending), (byte)(entity.Length >> 8), (byte)entity.Length];
+        [.. head, .. SortKeys.PositionOf(sortKey, entity, isDescending), (byte)(entity.Length >> 8),
+            (byte)entity.Length];
 
     private static byte[] HeadOf(string index, ReadOnlySpan<byte> owner, bool isDescending) =>
     [

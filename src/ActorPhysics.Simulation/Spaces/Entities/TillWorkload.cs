@@ -40,8 +40,10 @@ internal sealed class TillWorkload(SpaceRun run, SeededRandom random) : EntityWo
         9 => AuditAsync("sorted scan", () => SortAsync(client)),
         10 => SumAsync(client),
         11 => CountAsync(client),
-        12 => AuditAsync("list", async () => InOrder((await client.States<TillState>().ListAsync().ConfigureAwait(false)).Items)),
-        13 => AuditAsync("get of many", async () => InOrder(await client.States<TillState>().GetManyAsync(Ids).ConfigureAwait(false))),
+        12 => AuditAsync(
+            "list", async () => InOrder((await client.States<TillState>().ListAsync().ConfigureAwait(false)).Items)),
+        13 => AuditAsync("get of many", async () =>
+            InOrder(await client.States<TillState>().GetManyAsync(Ids).ConfigureAwait(false))),
         _ => StreamAsync(client),
     };
 
@@ -151,7 +153,8 @@ internal sealed class TillWorkload(SpaceRun run, SeededRandom random) : EntityWo
         {
             List<KeyValuePair<string, TillState>> tills = await (Random.OneIn(2) ? query : query.Scan(_ => true, 20))
                 .ReadAllAsync().ToListAsync().ConfigureAwait(false);
-            Require(tills.Sum(till => till.Value.Coins) == 0, $"a query gave {string.Join(", ", tills.Select(till => till.Value.Coins))}");
+            Require(tills.Sum(till => till.Value.Coins) == 0,
+                $"a query gave {string.Join(", ", tills.Select(till => till.Value.Coins))}");
         }
         catch (EntityException lost) when (lost.Failure == EntityFailure.Cliff)
         {

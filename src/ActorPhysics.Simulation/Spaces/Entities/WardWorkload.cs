@@ -111,12 +111,15 @@ internal sealed class WardWorkload(SpaceRun run, SeededRandom random) : EntityWo
         (List<KeyValuePair<string, BedState>> beds, int coins) = await read().ConfigureAwait(false);
         BedState[][] wards = Array.ConvertAll(
             Ward.Ids, id => beds.Where(bed => bed.Key.Split(':')[0] == id).Select(bed => bed.Value).ToArray());
-        string seen = $"a {way} saw {string.Join(" ", beds.Select(bed => $"{bed.Key}={bed.Value.Place}/{bed.Value.Others}"))}";
-        Require(!owed.Except(beds.Select(bed => bed.Key), StringComparer.Ordinal).Any(), $"{seen}, without an acknowledged bed");
+        string seen =
+            $"a {way} saw {string.Join(" ", beds.Select(bed => $"{bed.Key}={bed.Value.Place}/{bed.Value.Others}"))}";
+        Require(!owed.Except(beds.Select(bed => bed.Key), StringComparer.Ordinal)
+            .Any(), $"{seen}, without an acknowledged bed");
         Require(!beds.Exists(bed => bed.Value.IsRefused), $"{seen}, with a refused bed");
         Require(coins == -beds.Count, $"{seen}, and {coins} coins");
         Require(
-            Array.TrueForAll(wards, ward => ward.Select(bed => bed.Place).SequenceEqual(Enumerable.Range(1, ward.Length))),
+            Array.TrueForAll(
+                wards, ward => ward.Select(bed => bed.Place).SequenceEqual(Enumerable.Range(1, ward.Length))),
             $"{seen}, so a query has missed a bed of its own ward");
 
         // Of two beds that have both counted the other's ward, exactly one has seen the other.

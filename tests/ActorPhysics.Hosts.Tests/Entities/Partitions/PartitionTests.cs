@@ -26,7 +26,8 @@ public sealed class PartitionTests
         Task split = new ControlClient(await cluster.ConnectAsync()).SplitIntoAsync("entities", 7);
         await Task.WhenAll(Stores.Select(store => frontEnd.Get("store", store).AskAsync(new Sell("a0"))));
         await split;
-        long[] inStock = await Task.WhenAll(Stores.Select(store => entities.Get<Store>(store).AskAsync(new Sell("a0"))));
+        long[] inStock =
+            await Task.WhenAll(Stores.Select(store => entities.Get<Store>(store).AskAsync(new Sell("a0"))));
         await entities.Get<Store>("s1").AskAsync(new SellLater("a1"));
         long counted = await frontEnd.TransactAsync(async transaction =>
         {
@@ -42,10 +43,12 @@ public sealed class PartitionTests
         EntityEvents<Sold> events = entities.Events<Sold>(Article.Name);
         EntityEvent<Sold> last = await events.FollowAsync().Take(25).LastAsync();
         Assert.NotNull(await events.FollowAsync(last.Token).FirstAsync().AsTask().WaitAsync(Eventually.Patience));
-        Assert.Contains("\"count\":5", await cluster.SucceedsAsync("entities", "export", Article.Name, "--prefix", "s2:"), StringComparison.OrdinalIgnoreCase);
+        Assert.Contains("\"count\":5", await cluster.SucceedsAsync(
+            "entities", "export", Article.Name, "--prefix", "s2:"), StringComparison.OrdinalIgnoreCase);
         await cluster.SucceedsAsync("entities", "get", Article.Name, "s2:new");
         Assert.Contains("front end's transaction", await EntityCluster.FailsAsync(
-            EntityFailure.HandlerFailed, () => frontEnd.TransactAsync(each => each.Get("store", "s3").AskAsync(new Sell("a1")))));
+            EntityFailure.HandlerFailed, () =>
+                frontEnd.TransactAsync(each => each.Get("store", "s3").AskAsync(new Sell("a1")))));
         Assert.Contains("this.States", await EntityCluster.FailsAsync(
             EntityFailure.HandlerFailed, () => entities.Get<Store>("s3").AskAsync(new Sell("a1", ReadsFirst: true))));
     }
@@ -62,14 +65,17 @@ public sealed class PartitionTests
         await Task.WhenAll(Stores.Select(store => entities.Get<Article>($"{store}:a1").AskAsync(new Withdraw())));
         await former.SucceedsAsync("backup", PathOf("later"));
 
-        string lines = await former.SucceedsAsync("entities", "export", Article.Name, "--backup", PathOf("first"), "--with-erased");
+        string lines = await former.SucceedsAsync(
+            "entities", "export", Article.Name, "--backup", PathOf("first"), "--with-erased");
         await File.WriteAllLinesAsync(PathOf("lines"), lines.Split('\n').Where(line => line.Contains(":a0")));
         await former.SucceedsAsync("entities", "import", PathOf("lines"), "--force");
-        await CommandLine.RunAsync("restore", PathOf("first"), "--erasures-from", PathOf("later"), "--data", PathOf("restored"));
+        await CommandLine.RunAsync(
+            "restore", PathOf("first"), "--erasures-from", PathOf("later"), "--data", PathOf("restored"));
         await using HostCluster restored =
             await StartAsync(Host.Standalone, await File.ReadAllTextAsync(PathOf("restored/restore.conf")));
 
-        foreach ((HostCluster cluster, string store) in from each in new[] { former, restored } from id in Stores select (each, id))
+        foreach ((HostCluster cluster,
+            string store) in from each in new[] { former, restored } from id in Stores select (each, id))
         {
             EntityPage<ArticleState> page = await cluster.EntitiesOf(1).States<ArticleState>().InPartition(store)
                 .Where(article => article.Count == 2).ReadAsync();
@@ -80,14 +86,16 @@ public sealed class PartitionTests
     [Fact]
     public async Task Health_names_a_partition_that_no_split_can_make_small_enough()
     {
-        await using HostCluster cluster = await StartAsync(Host.Standalone, "actorphysics.config.split-above-bytes = 64 KiB");
+        await using HostCluster cluster =
+            await StartAsync(Host.Standalone, "actorphysics.config.split-above-bytes = 64 KiB");
         await FillAsync(cluster.EntitiesOf(1), articles: 2);
         await cluster.EntitiesOf(1).States<ArticleState>().CreateAllAsync(
             Enumerable.Range(0, 700).Select(id => new ArticleState { Id = $"large:{id}", Text = new string('x', 200) }),
             article => article.Id);
 
         string health = "";
-        await HostCluster.UntilAsync(async () => (health = (await cluster.RunAsync("health")).Output).Contains("partition"));
+        await HostCluster.UntilAsync(
+            async () => (health = (await cluster.RunAsync("health")).Output).Contains("partition"));
 
         Assert.Contains("'store/large'", Assert.Single(health.Split('\n'), line => line.Contains("partition")));
     }
@@ -97,7 +105,8 @@ public sealed class PartitionTests
     {
         var tester = new EntityTester<Caller, StoreState>();
 
-        Assert.Contains("only one entity", (await Assert.ThrowsAsync<InvalidOperationException>(() => tester.AskAsync(new Withdraw()))).Message);
+        Assert.Contains("only one entity",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => tester.AskAsync(new Withdraw()))).Message);
     }
 
     private static async Task<HostCluster> StartAsync(Host host, string overrides = "")
@@ -111,7 +120,8 @@ public sealed class PartitionTests
         return cluster;
     }
 
-    private static Task FillAsync(EntityClient entities, int articles) => entities.States<ArticleState>().CreateAllAsync(
+    private static Task FillAsync(EntityClient entities, int articles) =>
+        entities.States<ArticleState>().CreateAllAsync(
         from store in Stores
         from article in Enumerable.Range(0, articles)
         select new ArticleState { Id = $"{store}:a{article}", Count = 2 },

@@ -194,7 +194,8 @@ internal sealed class KeyDesk
             return Refused(HandoffVerdict.Refused(HandoffRefusal.Busy, work));
         }
 
-        if (_parts.Transactions.Table is { } transactions && !transactions.TryFree(order.Range, Ownership, sessions.Time))
+        if (_parts.Transactions.Table is { } transactions
+            && !transactions.TryFree(order.Range, Ownership, sessions.Time))
         {
             return Refused(HandoffVerdict.Refused(HandoffRefusal.Busy, $"a transaction that is not decided yet holds keys of {order.Range}"));
         }

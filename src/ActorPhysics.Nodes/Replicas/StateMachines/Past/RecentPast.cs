@@ -173,7 +173,8 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
         return found?.Machine;
     }
 
-    private Stretch? Find(LogTime moment) => _stretches.Find(stretch => stretch.From <= moment && moment < stretch.Until);
+    private Stretch? Find(LogTime moment) =>
+        _stretches.Find(stretch => stretch.From <= moment && moment < stretch.Until);
 
     private static bool IsInUse(Stretch stretch, LogTime now) =>
         now.MillisecondsSince(stretch.LastRead) <= KeptMs && now.MillisecondsSince(stretch.Until) <= LongestUseMs;

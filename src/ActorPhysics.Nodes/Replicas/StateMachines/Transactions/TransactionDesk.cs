@@ -55,7 +55,8 @@ internal sealed class TransactionDesk(
 
     /// <summary>Whether what a query asks about was written by a transaction that is undecided here, and perhaps acknowledged already.</summary>
     public bool IsUndecided(ReadOnlySpan<byte> query, IBufferWriter<byte> answer) =>
-        Tell(_judge.TryGetReadKey(query, out ReadOnlySpan<byte> key) ? Table.WriterOf(key) : WriterBehind(query), answer);
+        Tell(_judge.TryGetReadKey(query, out ReadOnlySpan<byte> key) ? Table.WriterOf(key)
+            : WriterBehind(query), answer);
 
     /// <summary>
     /// When the first part was prepared that wrote something which a query asks about, and may yet turn out to have committed by a moment; null when there is none.
