@@ -25,6 +25,7 @@
     - { name: Bulk jobs and schedules, href: guide/entities-jobs.md }
     - { name: Maps and lists, href: guide/entities-collections.md }
     - { name: "Queries and unique values", href: guide/entities-queries.md }
+    - { name: Partitions, href: guide/entities-partitions.md }
     - { name: "Events and reports", href: guide/entities-events.md }
     - { name: "Erase a person's data", href: guide/entities-erasure.md }
     - { name: Restores and put-backs, href: guide/entities-rewinds.md }
@@ -131,6 +132,7 @@
     - href: design/snapshot-reads.md
     - href: design/entities.md
     - href: design/entity-transactions.md
+    - href: design/partitions.md
     - href: design/handlers.md
     - href: design/call-path.md
     - href: design/local-reads.md
