@@ -11,11 +11,13 @@
 # (so it runs as root), listens on loopback only, and deletes its data. Twenty minutes with the defaults; on a machine that is not quiet for so long,
 # runs with the same --work add their rounds to those before (--built: nothing is built again).
 # "compare.sh service" measures a bank behind HTTP beside Orleans, Restate and Temporal instead; see "compare.sh service --help".
+# "compare.sh shop" measures an order service with transactions beside PostgreSQL; see "compare.sh shop --help".
 # "compare.sh size" measures entities with gigabytes of data; see "compare.sh size --help".
 # "compare.sh trouble" measures surges, sick nodes and crashes; see "compare.sh trouble --help".
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 [ "${1:-}" != service ] || exec "$here/service.sh" "${@:2}"
+[ "${1:-}" != shop ] || exec "$here/shop.sh" "${@:2}"
 [ "${1:-}" != size ] || exec "$here/size.sh" "${@:2}"
 [ "${1:-}" != trouble ] || exec "$here/trouble.sh" "${@:2}"
 . "$here/cluster.sh"
@@ -28,7 +30,7 @@ while [ $# -gt 0 ]; do
     --rounds) rounds=$2 ;; --seconds) seconds=$2 ;; --clients) clients=$2 ;; --systems) systems=$2 ;;
     --operations) operations=$2 ;; --out) out=$2 ;; --work) work=$2 ;;
     --value-bytes) value_bytes=$2 ;; --keys) keys=$2 ;;
-    *) sed -n '2,15p' "$0" | cut -c3-; exit 2 ;;
+    *) sed -n '2,16p' "$0" | cut -c3-; exit 2 ;;
   esac
   shift 2
 done

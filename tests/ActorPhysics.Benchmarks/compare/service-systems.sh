@@ -1,4 +1,4 @@
-# Sourced by service.sh and size.sh: builds and starts each bank. Node N serves HTTP at port 510N, as in the template.
+# Sourced by service.sh, shop.sh and size.sh: builds and starts each bank. Node N serves HTTP at port 510N, as in the template.
 sources=$repository/tests/ActorPhysics.Peers
 
 http() { curl --no-progress-meter --fail --max-time 60 "$@"; }
