@@ -75,7 +75,7 @@ public sealed class EntityStates<TState>
         new(_entities, _type, onUnreadable ?? throw new ArgumentNullException(nameof(onUnreadable)), _view, _scope);
 
     /// <summary>
-    /// Returns a view whose lists, queries and watches have only the entities of one partition. They ask one shard, and
+    /// Returns a view that has only the entities of one partition. Its lists and queries ask one shard, and
     /// can be part of a transaction. See docs/guide/entities-partitions.md.
     /// </summary>
     /// <param name="partition">What the ids have before their first colon.</param>
@@ -88,7 +88,7 @@ public sealed class EntityStates<TState>
                 $"'{_type.Name}' has no partitions. They are part of a type's name, as in \"{_type.Name}@tenant\".");
         }
 
-        return Names.RequireId(partition).Contains(':', StringComparison.Ordinal)
+        return Names.RequireId(Names.Require(partition, "partition")).Contains(':', StringComparison.Ordinal)
             ? throw new ArgumentException($"A partition has no colon, and '{partition}' has one.", nameof(partition))
             : new(_entities, _type, _onUnreadable, _view, _type.PrefixOf($"{partition}:"));
     }
@@ -136,7 +136,7 @@ public sealed class EntityStates<TState>
         async Task<IReadOnlyDictionary<string, TState>> GetTogetherAsync()
         {
             using Activity? span = StartSpan("get many");
-            ByteString[] keys = Array.ConvertAll(distinct, _type.KeyOf);
+            ByteString[] keys = Array.ConvertAll(distinct, KeyOf);
             return keys is []
                 ? ReadOnlyDictionary<string, TState>.Empty
                 : await AtOneMomentAsync(
@@ -159,7 +159,7 @@ public sealed class EntityStates<TState>
         ArgumentNullException.ThrowIfNull(states);
         ArgumentNullException.ThrowIfNull(idOf);
         return new BulkCreation(_entities, _type, progress, cancellation)
-            .RunAsync(states.Select(state => (idOf(state), (object)state)));
+            .RunAsync(states.Select(state => (RequireInView(idOf(state)), (object)state)));
     }
 
     /// <inheritdoc cref="CreateAllAsync(IAsyncEnumerable{TState}, Func{TState, string}, IProgress{CreateProgress}?, CancellationToken)"/>
@@ -240,9 +240,10 @@ public sealed class EntityStates<TState>
         {
             try
             {
-                var watch = new EntityWatch(_entities, _type.KeyOf(id), prefix: null, token: null, NewWatchGate())
+                var watch = new EntityWatch(_entities, KeyOf(id), prefix: null, token: null, NewWatchGate())
                 {
-                    OnAbsent = failsOnDeletion ? () => DeletedProcess.ThrowIfGoneAsync(_entities, _type.KeyOf(id), cancellation) : null,
+                    OnAbsent = failsOnDeletion ? () =>
+                        DeletedProcess.ThrowIfGoneAsync(_entities, KeyOf(id), cancellation) : null,
                 };
                 await foreach (EntityChange<TState> change in FollowAsync(watch, cancellation).ConfigureAwait(false))
                 {
@@ -253,7 +254,7 @@ public sealed class EntityStates<TState>
 
                     if (change.State is null && failsOnDeletion)
                     {
-                        throw DeletedProcess.Refusal(_type.KeyOf(id));
+                        throw DeletedProcess.Refusal(KeyOf(id));
                     }
                 }
             }
@@ -269,7 +270,7 @@ public sealed class EntityStates<TState>
     /// <param name="after">An <see cref="EntityChange{TState}.Token"/>, to go on from there.</param>
     /// <exception cref="EntityException"><see cref="EntityFailure.Cliff"/>: changes may have been missed.</exception>
     public IAsyncEnumerable<EntityChange<TState>> WatchAsync(string id, string? after = null, CancellationToken cancellation = default) =>
-        FollowAsync(new EntityWatch(_entities, _type.KeyOf(id), prefix: null, after, NewWatchGate()), cancellation);
+        FollowAsync(new EntityWatch(_entities, KeyOf(id), prefix: null, after, NewWatchGate()), cancellation);
 
     /// <summary>As <see cref="WatchAsync"/>, for all entities whose ids begin with a prefix. The changes of each entity come in order.</summary>
     /// <inheritdoc cref="WatchAsync"/>
@@ -353,9 +354,15 @@ public sealed class EntityStates<TState>
                 $"The ids of this partition begin with '{_type.IdOf(_scope)}'.", nameof(prefix));
     }
 
+    private ByteString KeyOf(string id) => _type.KeyOf(RequireInView(id));
+
+    private string RequireInView(string id) => _scope is null || _type.KeyOf(id).Span.StartsWith(_scope.Span)
+        ? id
+        : throw new ArgumentException($"The ids of this partition begin with '{_type.IdOf(_scope)}'.", nameof(id));
+
     private async Task<TState?> GetAsync(string id, EntityTransaction? transaction, CancellationToken cancellation)
     {
-        ByteString key = _type.KeyOf(id);
+        ByteString key = KeyOf(id);
         using Activity? span = StartSpan("get")?.SetTag(EntitySpans.IdTag, id);
         var gate = new ReadGate(_entities, _type, EntityReadKind.State, isOfTransaction: transaction is not null);
         ByteString state;

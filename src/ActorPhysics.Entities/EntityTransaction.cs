@@ -66,6 +66,9 @@ public sealed class EntityTransaction : IEnclosingTransaction
     /// <summary>Null unless it has the calls of one handler.</summary>
     internal EntityTransaction? Outer { get; }
 
+    /// <summary>Null unless it has the calls of one handler.</summary>
+    internal RunningState? Own { get; private init; }
+
     internal TransactionCalls Calls { get; }
 
     internal TransactionCopies Copies { get; }
@@ -99,7 +102,8 @@ public sealed class EntityTransaction : IEnclosingTransaction
     EntityTransaction IEnclosingTransaction.Open() => this;
 
     /// <summary>Returns the transaction for the calls of a handler that runs in this one.</summary>
-    internal EntityTransaction BeginInner(Flow handler) => new(_entities, Loads, handler, this, isShared: false);
+    internal EntityTransaction BeginInner(Flow handler, RunningState own) =>
+        new(_entities, Loads, handler, this, isShared: false) { Own = own };
 
     /// <summary>Returns an entity's state as the transaction has it, and has the commit check its version.</summary>
     internal async Task<ByteString> ReadAsync(
@@ -118,10 +122,12 @@ public sealed class EntityTransaction : IEnclosingTransaction
             (EntityCopy copy, Task earlier) = Enqueue(key, done.Task);
             try
             {
+                ByteString? changed = await (FindRunning(key)?.ReadAsync() ?? Task.FromResult<ByteString?>(null))
+                    .ConfigureAwait(false);
                 await earlier.ConfigureAwait(false);
                 await RequireAccessAsync().ConfigureAwait(false);
                 await OpenAsync(_entities.Types.Require(type), copy).ConfigureAwait(false);
-                return copy.State.Bytes;
+                return changed ?? copy.State.Bytes;
             }
             finally
             {
@@ -280,16 +286,16 @@ public sealed class EntityTransaction : IEnclosingTransaction
         }
     }
 
+    /// <summary>Null unless a handler of the entity waits for this transaction.</summary>
+    private RunningState? FindRunning(ByteString key) => Own?.Key == key ? Own : Outer?.FindRunning(key);
+
     private void RequireNoCycle(ByteString key)
     {
-        for (EntityTransaction? level = this; level is not null; level = level.Outer)
+        if (FindRunning(key) is not null)
         {
-            if (level.Body.Entity == key)
-            {
-                throw new InvalidOperationException(
-                    $"A handler of '{key.ToStringUtf8()}' waits for this call, so the entity cannot take it. Pass what "
-                    + "is needed in the request and the reply, or use Send.");
-            }
+            throw new InvalidOperationException(
+                $"A handler of '{key.ToStringUtf8()}' waits for this call, so the entity cannot take it. Pass what "
+                + "is needed in the request and the reply, or use Send.");
         }
     }
 

@@ -88,7 +88,7 @@ internal static class EntitiesCommand
             await using ActorPhysicsClient client = await access.ConnectAsync(parsed, cancellation);
             var caller = new EntityCaller(client);
             Reply<ReadOnlyMemory<byte>> loaded = await caller.Space.ReadAsync(
-                EntityEnvelope.PlaceOf(key),  EntityRequests.Encode(new EntityRequest { Key = key, Load = true }),
+                EntityEnvelope.PlaceOf(key), EntityRequests.Encode(new EntityRequest { Key = key, Load = true }),
                 cancellation: cancellation);
             if (EntityRow.Parser.ParseFrom(loaded.Result.Span) is { Version: not 0 } row)
             {

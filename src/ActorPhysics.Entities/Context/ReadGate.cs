@@ -59,7 +59,8 @@ internal sealed class ReadGate
         {
             throw new InvalidOperationException(
                 "This read cannot be part of a transaction. A get can, and so can a query after InPartition, on the "
-                + "transaction's own client. Make it before the transaction, and get its results again inside.");
+                + "transaction's own client. Add InPartition, or read before the transaction or the handler's call, "
+                + "and get the results again inside.");
         }
     }
 

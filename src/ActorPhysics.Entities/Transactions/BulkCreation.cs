@@ -100,12 +100,15 @@ internal sealed class BulkCreation(
 
     private async Task StoreAsync((ByteString Key, ByteString State)[] batch)
     {
+        ByteString[] sent = [];
+        HashSet<ByteString> perhapsCreated = [];
         for (int tries = 1; ; tries++)
         {
             try
             {
-                var runner = new TransactionRunner<int>(entities, each => CreateAsync(each, batch), null, cancellation);
-                int created = await runner.RunAsync().ConfigureAwait(false);
+                await new TransactionRunner<ByteString[]>(entities, AttemptAsync, null, cancellation).RunAsync()
+                    .ConfigureAwait(false);
+                int created = perhapsCreated.Union(sent).Count();
                 lock (_gate)
                 {
                     _done = new(_done.Created + created, _done.Skipped + batch.Length - created);
@@ -117,12 +120,17 @@ internal sealed class BulkCreation(
             catch (RequestException fault) when (fault is RequestTimedOutException or OutcomeUnknownException
                 && tries < MaxTries && !cancellation.IsCancellationRequested)
             {
-                // What the batch may have stored is skipped in the next try.
+                // The next try leaves out what this one has stored.
+                perhapsCreated.UnionWith(sent);
             }
         }
+
+        async Task<ByteString[]> AttemptAsync(EntityTransaction transaction) =>
+            sent = await CreateAsync(transaction, batch).ConfigureAwait(false);
     }
 
-    private async Task<int> CreateAsync(EntityTransaction transaction, (ByteString Key, ByteString State)[] batch)
+    private async Task<ByteString[]> CreateAsync(
+        EntityTransaction transaction, (ByteString Key, ByteString State)[] batch)
     {
         transaction.Name = "$create";
         List<EntityRow> taken = await ManyStates.ReadRowsAsync(
@@ -140,7 +148,7 @@ internal sealed class BulkCreation(
             Create(transaction.Copies, key, new HandlerResult(new Outcome { State = state }, new(state), values));
         }
 
-        return missing.Length;
+        return Array.ConvertAll(missing, static each => each.Key);
     }
 
     private void Create(TransactionCopies copies, ByteString key, HandlerResult created)

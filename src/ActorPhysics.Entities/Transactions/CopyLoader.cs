@@ -14,6 +14,11 @@ namespace ActorPhysics.Entities.Transactions;
 internal sealed class CopyLoader(
     EntityCaller caller, Hold hold, Func<TimeLimit> deadline, CancellationToken cancellation)
 {
+    private const int MaxLoadsAtOnce = 256;
+
+    // The latest loads, oldest first.
+    private readonly Queue<Task> _loads = [];
+
     /// <summary>Whether it waits in the client's lane when it reaches a hot entity.</summary>
     public bool MayJoinLane { get; set; }
 
@@ -53,7 +58,62 @@ internal sealed class CopyLoader(
         }
     }
 
+    /// <summary>A wide attempt takes turns, so that it floods no node, and stops once it is too wide.</summary>
     public async Task LoadAsync(EntityType type, EntityCopy copy, TransactionCopies copies)
+    {
+        var done = new TaskCompletionSource();
+        Task earlier;
+        lock (_loads)
+        {
+            earlier = _loads.Count == MaxLoadsAtOnce ? _loads.Dequeue() : Task.CompletedTask;
+            _loads.Enqueue(done.Task);
+        }
+
+        try
+        {
+            await earlier.ConfigureAwait(false);
+            copies.RequireNarrow();
+            await LoadNowAsync(type, copy, copies).ConfigureAwait(false);
+        }
+        finally
+        {
+            done.SetResult();
+        }
+    }
+
+    /// <summary>A query would miss what the earlier transactions of a round have changed.</summary>
+    public void LeaveLane(TransactionCopies copies)
+    {
+        lock (copies.Gate)
+        {
+            MayJoinLane = false;
+            HasYielded |= Seat is not null;
+        }
+    }
+
+    /// <summary>
+    /// Whether a confirmed read finds another version of an entity that was loaded without confirmation.
+    /// </summary>
+    public async Task<bool> HasStaleReadsAsync(EntityCopy[] copies)
+    {
+        EntityCopy[] loaded = UnconfirmedLoads.AreAllowedBy(hold) ? Array.FindAll(copies, copy => copy.Row is not null)
+            : [];
+        IEnumerable<Task<EntityRow>> reads =
+            loaded.Select(copy => caller.LoadAsync(copy.Key, Deadline.Remaining, cancellation));
+        EntityRow[] rows = await Task.WhenAll(reads).ConfigureAwait(false);
+        return loaded.Zip(rows).Any(each => each.First.Row!.Version != each.Second.Version);
+    }
+
+    public void Release(TransactionCopies copies)
+    {
+        Seat?.Offer.TrySetResult(null);
+        foreach (EntityCopy copy in hold.DurationMs > 0 ? copies.All : [])
+        {
+            _ = copy.TryReleaseAsync(caller, hold);
+        }
+    }
+
+    private async Task LoadNowAsync(EntityType type, EntityCopy copy, TransactionCopies copies)
     {
         // The others in a round must not wait for this transaction's key.
         if (!FirstReply.IsCompleted && caller.Lane.HotKeys.Contains(copy.Key))
@@ -103,38 +163,6 @@ internal sealed class CopyLoader(
             Seat?.Offer.TrySetResult(null);
             EntityRow row = await caller.LoadAsync(copy.Key, Deadline.Remaining, cancellation).ConfigureAwait(false);
             copy.Begin(caller, row);
-        }
-    }
-
-    /// <summary>A query would miss what the earlier transactions of a round have changed.</summary>
-    public void LeaveLane(TransactionCopies copies)
-    {
-        lock (copies.Gate)
-        {
-            MayJoinLane = false;
-            HasYielded |= Seat is not null;
-        }
-    }
-
-    /// <summary>
-    /// Whether a confirmed read finds another version of an entity that was loaded without confirmation.
-    /// </summary>
-    public async Task<bool> HasStaleReadsAsync(EntityCopy[] copies)
-    {
-        EntityCopy[] loaded = UnconfirmedLoads.AreAllowedBy(hold) ? Array.FindAll(copies, copy => copy.Row is not null)
-            : [];
-        IEnumerable<Task<EntityRow>> reads =
-            loaded.Select(copy => caller.LoadAsync(copy.Key, Deadline.Remaining, cancellation));
-        EntityRow[] rows = await Task.WhenAll(reads).ConfigureAwait(false);
-        return loaded.Zip(rows).Any(each => each.First.Row!.Version != each.Second.Version);
-    }
-
-    public void Release(TransactionCopies copies)
-    {
-        Seat?.Offer.TrySetResult(null);
-        foreach (EntityCopy copy in hold.DurationMs > 0 ? copies.All : [])
-        {
-            _ = copy.TryReleaseAsync(caller, hold);
         }
     }
 

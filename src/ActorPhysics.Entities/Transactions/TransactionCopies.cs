@@ -21,6 +21,7 @@ internal sealed class TransactionCopies(EntityCaller caller, TransactionCopies? 
     private readonly SortedDictionary<string, EntityCopy> _copies = new(StringComparer.Ordinal);
     private readonly RecordedEvents _events = new();
     private int _revision;
+    private volatile bool _isTooWide;
 
     // The outer revision at the first read that an entity beyond these copies could alter; null if there was none.
     private int? _dependsOnRevision;
@@ -51,12 +52,26 @@ internal sealed class TransactionCopies(EntityCaller caller, TransactionCopies? 
         string name = key.ToStringUtf8();
         lock (Gate)
         {
-            return _copies.GetValueOrDefault(name) ?? (_copies.Count < MaxEntities
-                ? _copies[name] = new EntityCopy(key)
-                : throw new EntityException(
-                    EntityFailure.TooLarge,
-                    $"A transaction takes up to {MaxEntities} entities. Use a snapshot to read more, or a job or "
-                    + "CreateAllAsync to change more."));
+            if (_copies.TryGetValue(name, out EntityCopy? known))
+            {
+                return known;
+            }
+
+            Root._isTooWide |= _copies.Count == MaxEntities;
+            RequireNarrow();
+            return _copies[name] = new EntityCopy(key);
+        }
+    }
+
+    /// <exception cref="EntityException">The attempt has asked for too many entities, at any level.</exception>
+    public void RequireNarrow()
+    {
+        if (Root._isTooWide)
+        {
+            throw new EntityException(
+                EntityFailure.TooLarge,
+                $"A transaction takes up to {MaxEntities} entities. Use a snapshot to read more, or a job or "
+                + "CreateAllAsync to change more.");
         }
     }
 
@@ -160,6 +175,8 @@ internal sealed class TransactionCopies(EntityCaller caller, TransactionCopies? 
             && shared.HasChangedSince(each.Value.FirstState));
 
     private TransactionCopies? Outer => outer;
+
+    private TransactionCopies Root => outer?.Root ?? this;
 
     /// <summary>Any entity of the attempt may have the value by now, so all of them come into view.</summary>
     private void Take(ByteString taker, UniqueClaim[] claims)

@@ -28,11 +28,10 @@ internal sealed class TransactionView(EntityTransaction transaction, EntityType 
     }
 
     /// <summary>Puts the rows of a changed entity where its new state belongs.</summary>
-    private static void Overlay(Scan scan, ScanPage page, EntityCopy copy)
+    private static void Overlay(Scan scan, ScanPage page, ByteString key, ByteString state)
     {
-        ByteString state = copy.State.Bytes;
-        Remove(page.Rows, copy.Key);
-        Remove(page.Outdated, copy.Key);
+        Remove(page.Rows, key);
+        Remove(page.Outdated, key);
         if (state.IsEmpty)
         {
             return;
@@ -46,9 +45,9 @@ internal sealed class TransactionView(EntityTransaction transaction, EntityType 
 
         if (scan.OutdatedStamps.Contains(stamp))
         {
-            page.Outdated.Add(new EntityRow { Key = copy.Key, State = state });
+            page.Outdated.Add(new EntityRow { Key = key, State = state });
         }
-        else if (ScanRules.Select(scan, copy.Key, state) is { } row
+        else if (ScanRules.Select(scan, key, state) is { } row
             && (!page.HasMore || EntityScan.KeyOrder.Compare(EntityScan.PlaceOf(row), page.PassedThrough) <= 0))
         {
             page.Rows.Add(row);
@@ -66,6 +65,10 @@ internal sealed class TransactionView(EntityTransaction transaction, EntityType 
     private async Task<ScanPage> ReadAsync(
         EntityTransaction level, Scan scan, TimeLimit deadline, CancellationToken cancellation)
     {
+        ByteString? own = level.Own is { } running && running.Key.Span.StartsWith(scan.Prefix.Span)
+            ? await running.ReadAsync().ConfigureAwait(false)
+            : null;
+
         // The query sees the calls that the code has begun before it.
         if (level == transaction)
         {
@@ -83,13 +86,17 @@ internal sealed class TransactionView(EntityTransaction transaction, EntityType 
                 level.Copies.All,
                 copy => copy.Row is not null && copy.Key.Span.StartsWith(scan.Prefix.Span)
                     && copy.State.Bytes != copy.FirstState.Bytes);
-            if (changed is [] || page.IsIndexIncomplete)
+            if ((changed is [] && own is null) || page.IsIndexIncomplete)
             {
                 return page;
             }
 
             page.PassedThrough = page.HasMore ? EntityScan.EndOf(page) : ByteString.Empty;
-            Array.ForEach(changed, copy => Overlay(scan, page, copy));
+            Array.ForEach(changed, copy => Overlay(scan, page, copy.Key, copy.State.Bytes));
+            if (own is not null)
+            {
+                Overlay(scan, page, level.Own!.Key, own);
+            }
         }
 
         return page;

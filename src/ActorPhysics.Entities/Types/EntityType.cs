@@ -344,6 +344,7 @@ internal sealed class EntityType
         bool exists = !stored.Bytes.IsEmpty;
         var context = new HandlerContext(this, id, now ?? services.Time.GetUtcNow(), exists, state.Value)
         {
+            Stored = stored.Bytes,
             Copies = copies,
             Entities = services.Entities,
             Logger = services.Flows.Logger,

@@ -39,6 +39,9 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
         }
     } = state;
 
+    /// <summary>The state before the handler.</summary>
+    public ByteString Stored { get; init; } = ByteString.Empty;
+
     /// <summary>Null unless the entity is a process.</summary>
     public StepRunner? Process { get; set; }
     public Outcome Outcome { get; } = new();

@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Flows;
 using ActorPhysics.Entities.Schedules;
+using ActorPhysics.Entities.Transactions;
 using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -57,7 +58,7 @@ internal sealed class HandlerRun(
                 ? throw new InvalidOperationException(
                     "This handler has read through an EntityClient, and what it has read could change before its calls "
                     + "commit. Read through this.States instead.")
-                : enclosing.Open().BeginInner(_flow));
+                : enclosing.Open().BeginInner(_flow, new RunningState(_flow, context)));
         }
 
         // A local read so leaves the call to the leader.

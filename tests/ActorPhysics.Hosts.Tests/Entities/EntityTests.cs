@@ -37,7 +37,9 @@ public sealed class EntityTests(SharedClusters clusters)
 
         Assert.Equal("not enough money", (await Assert.ThrowsAsync<RefusedException>(() => wallet.AskAsync(new Add(-1)))).Message);
         Assert.Equal("IOException: bug", await FailsAsync(EntityFailure.HandlerFailed, () => wallet.AskAsync(Wallet.Hook(() => throw new IOException("bug")))));
-        Assert.Contains("Use this.Get or Send", await FailsAsync(EntityFailure.HandlerFailed, () => wallet.AskAsync(Wallet.Hook(() => wallet.AskAsync(new Add(1)).GetAwaiter().GetResult()))));
+        Assert.Contains("Use this.Get or Send", await FailsAsync(
+            EntityFailure.HandlerFailed,
+            () => wallet.AskAsync(Wallet.Hook(() => wallet.AskAsync(new Add(1)).GetAwaiter().GetResult()))));
         Assert.Contains("The state", await FailsAsync(EntityFailure.TooLarge, () => wallet.AskAsync(new Fill(300_000, 0))));
         Assert.Contains("The reply", await FailsAsync(EntityFailure.TooLarge, () => wallet.AskAsync(new Fill(0, 300_000))));
         Assert.Contains("The request", await FailsAsync(EntityFailure.TooLarge, () => wallet.AskAsync(new Note(new string('n', 300_000)))));

@@ -45,7 +45,13 @@ public sealed class Warehouse : Entity<WarehouseRow>
             new OrderLine(line.Item, line.SupplyW, line.Quantity, line.Quantity * sell.Prices[i], infos.Result[i]))];
         var order = new OrderRow
         {
-            W = w, D = d, Number = number, C = c, Entered = Now, LineCount = lines.Count, Lines = lines,
+            W = w,
+            D = d,
+            Number = number,
+            C = c,
+            Entered = Now,
+            LineCount = lines.Count,
+            Lines = lines,
         };
         await this.Get<Row<OrderRow>>($"{w}:{d}-{number}").AskAsync(new Put<OrderRow>(order));
         return Placed.Of(number, lines, customer.Result!.Discount, State.Tax + district.Result.Tax);

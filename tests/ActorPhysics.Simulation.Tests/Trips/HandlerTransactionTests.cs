@@ -103,6 +103,42 @@ public sealed class HandlerTransactionTests
     });
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Reads_show_what_a_waiting_handler_has_made_of_its_own_state(bool isInBody) => Hotel.Play(world =>
+    {
+        string hotel = world.NewId(Hotel.Name, shard: 1);
+        world.Await(() => world.Client.Get<Hotel>(hotel).AskAsync(new Book(["1", "2", "3"])));
+        string Change(string room, int? price) => world.Await(() => isInBody
+            ? world.Client.TransactAsync(each => each.Get<Room>($"{hotel}:{room}").AskAsync(new Reprice(price)))
+            : world.Client.Get<Room>($"{hotel}:{room}").AskAsync(new Reprice(price)));
+
+        Assert.Equal("3 2 2 0", Change("1", price: 0));
+        Assert.Equal("2 1 1 ", Change("2", price: null));
+        Assert.Equal("1 2 2 7", Change("new", price: 7));
+        Assert.Equal("2 2 2 1", Change("3", price: 1));
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Too_many_calls_are_refused_before_most_have_loaded(bool isInBody) => Hotel.Play(world =>
+    {
+        string hotel = world.NewId(Hotel.Name, shard: 1);
+        string[] rooms = [.. Enumerable.Range(0, 10_001).Select(room => $"{room}")];
+        Task CallAsync() => isInBody
+            ? world.Client.TransactAsync(each => Task.WhenAll(
+                rooms.Select(room => each.Get<Room>($"{hotel}:{room}").AskAsync(new Receive()))))
+            : world.Client.Get<Hotel>(hotel).AskAsync(new Book(rooms));
+
+        EntityException refusal = world.Await(() => Assert.ThrowsAsync<EntityException>(CallAsync));
+
+        Assert.Contains("up to 10000 entities", refusal.Message);
+        Assert.Null(world.PriceOf($"{hotel}:0"));
+        Assert.Equal(1, world.Await(() => world.Client.Get<Hotel>(hotel).AskAsync(new Book(rooms[..1000]))));
+    });
+
+    [Theory]
     [InlineData("self", "waits for this call")]
     [InlineData("forget", "Await every call")]
     [InlineData("query all", "InPartition")]

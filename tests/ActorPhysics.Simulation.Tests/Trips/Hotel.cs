@@ -16,6 +16,9 @@ internal sealed record Receive;
 
 internal sealed record CountRooms : IRequest<long>;
 
+/// <summary>Changes the own price, or closes the room. Replies with what it and its hotel then read.</summary>
+internal sealed record Reprice(int? Price) : IRequest<string>;
+
 internal sealed record Misuse(string How);
 
 [OrderedIndex(nameof(Price))]
@@ -44,6 +47,26 @@ internal sealed class Room : Entity<RoomState>
     public void Handle(SetRoom set) => State = new RoomState { Price = set.Price, Guest = set.Guest, Kind = set.Kind };
 
     public void Handle(Receive _) => State.Price++;
+
+    public async Task<string> HandleAsync(Reprice reprice)
+    {
+        string hotel = Id.Split(':')[0];
+        long before = await CountAsync();
+        if (reprice.Price is { } price)
+        {
+            State.Price = price;
+        }
+        else
+        {
+            Delete();
+        }
+
+        RoomState? own = await this.States<RoomState>().GetAsync(Id);
+        return $"{before} {await CountAsync()} {await this.Get<Hotel>(hotel).AskAsync(new CountRooms())} {own?.Price}";
+
+        Task<long> CountAsync() =>
+            this.States<RoomState>().InPartition(hotel).Where(room => room.Price > 0).CountAsync();
+    }
 
     public void Handle(CloseRoom close)
     {

@@ -114,6 +114,22 @@ public sealed class PartitionTests
     });
 
     [Fact]
+    public void A_view_of_a_partition_refuses_the_ids_of_another() => Hotel.Play(world =>
+    {
+        EntityStates<RoomState> rooms = world.Client.States<RoomState>().InPartition("7");
+        Func<Task>[] uses =
+        [
+            () => rooms.GetAsync("70:1"),
+            () => rooms.GetManyAsync(["7:1", "8:1"]),
+            () => rooms.CreateAllAsync([new RoomState()], _ => "8:1"),
+        ];
+
+        Assert.All(uses, use => Assert.Contains(
+            "begin with '7:'", world.Await(() => Assert.ThrowsAsync<ArgumentException>(use)).Message));
+        Assert.Null(world.Await(() => rooms.GetAsync("7:1")));
+    });
+
+    [Fact]
     public void A_transaction_that_is_too_wide_is_refused_at_once() => Hotel.Play(world =>
     {
         EntityException refusal =
