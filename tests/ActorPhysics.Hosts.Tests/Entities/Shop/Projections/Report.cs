@@ -28,8 +28,9 @@ public sealed class OnDatabaseAttribute : Xunit.Sdk.DataAttribute
 /// <summary>An empty database, and projections of the customers' names into it.</summary>
 internal sealed class Report(Database database, string folder) : IAsyncDisposable
 {
+    // The look at a projection's position waits for its running batch, however slow the machine is.
     public DbDataSource Source { get; } = database == Database.Postgres
-        ? NpgsqlDataSource.Create(PostgresServer.CreateSchema())
+        ? NpgsqlDataSource.Create($"{PostgresServer.CreateSchema()};Command Timeout=0")
         : SqliteFactory.Instance.CreateDataSource($"Data Source={folder}/{Guid.NewGuid():n}.db;Pooling=false");
 
     public static Task SetNameAsync(EntityEvent<Renamed> happened, ProjectionTransaction sql) => happened.Value is { } renamed
