@@ -23,13 +23,14 @@ public sealed class EntityRunTests
             "FollowerCallServed", "FollowerCallForwarded", "FollowerQueryServed", "FollowerQueryForwarded",
         };
 
-        // Seed 87 has processes.
-        IEnumerable<ulong> seeds = Enumerable.Range(1, 60).Prepend(87).Select(seed => (ulong)seed);
-        foreach (ulong seed in seeds.TakeWhile(_ => missing.Count > 0))
+        // Seed 87 has processes. Few runs requeue late work, and seed 11 does so with the probes.
+        IEnumerable<SpacePlan> plans = Enumerable.Range(1, 60).Prepend(87).Select(seed => EntitySwarm.Draw((ulong)seed))
+            .Prepend(EntitySwarm.Draw(11, (run, random) => new ProbeWorkload(run, random)));
+        foreach (SpacePlan plan in plans.TakeWhile(_ => missing.Count > 0))
         {
-            SimulationResult result = SpaceRun.Execute(EntitySwarm.Draw(seed)).Outcome;
+            SimulationResult result = SpaceRun.Execute(plan).Outcome;
 
-            Assert.True(result.IsClean, $"seed {seed}: {result.Diagnosis} {result.Undecided}");
+            Assert.True(result.IsClean, $"seed {plan.World.Seed}: {result.Diagnosis} {result.Undecided}");
             missing.ExceptWith(result.Counts.FaultKinds.Where(count => count.Value > 0).Select(count => count.Key));
         }
 
