@@ -32,6 +32,9 @@ internal sealed class WorkingCollection(
     /// <summary>How often it was cleared, or an item was set or removed.</summary>
     public int Changes { get; private set; }
 
+    /// <summary>Whether the handler has set or read an item that is still there.</summary>
+    public bool HasItemAtHand => _tracked.Values.Any(static each => each.Value is not null);
+
     public static CollectionView EmptyView(CollectionType type) => CollectionView.Of(new CollectionRow { Name = type.Name, IsList = type.IsList });
 
     /// <exception cref="EntityException">A list is stored under the name of this map, or a map under the name of this list.</exception>

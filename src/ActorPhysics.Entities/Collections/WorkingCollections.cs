@@ -12,6 +12,9 @@ internal sealed class WorkingCollections(EntityType type, EntityItems items)
 
     public int Changes => _used.Values.Sum(static each => each.Changes);
 
+    /// <inheritdoc cref="WorkingCollection.HasItemAtHand"/>
+    public bool HasItemAtHand => _used.Values.Any(static each => each.HasItemAtHand);
+
     /// <inheritdoc cref="WorkingCollection"/>
     public WorkingCollection Open(IDurableCollection handle, Action enter)
     {

@@ -41,5 +41,5 @@ internal sealed class RunningState(Flow flow, HandlerContext context)
     private ByteString? Write() => context.Outcome.Deleted
         ? ByteString.Empty
         : new WorkingState(context.Type, context.Id, new StoredState(context.Stored))
-            .Save(context.State, evenIfUnchanged: false)?.Bytes;
+            .Save(context.State, evenIfUnchanged: context.Begins)?.Bytes;
 }

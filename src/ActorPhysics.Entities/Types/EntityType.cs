@@ -369,7 +369,7 @@ internal sealed class EntityType
         else
         {
             EntityItems items = context.FinishCollections();
-            bool begins = !exists && (outcome.Timers.Any(timer => timer.Message is not null) || outcome.Collections.Any(HasValues));
+            bool begins = context.Begins;
             if (outcome.Erases)
             {
                 // The stored members that this build does not know may be personal too. Without a state below, the entity stays deleted.
@@ -406,8 +406,6 @@ internal sealed class EntityType
             throw new EntityException(EntityFailure.NotStorable, obstacle);
         }
     }
-
-    private static bool HasValues(CollectionEdits edits) => edits.Items.Any(item => !item.Value.IsEmpty);
 
     private bool MayMigrate(ByteString stored) => _hasSteps && !stored.IsEmpty && !StateStamp.Of(stored.Span).AsSpan().StartsWith(_stamp);
 

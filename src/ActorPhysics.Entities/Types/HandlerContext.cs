@@ -42,6 +42,11 @@ internal sealed class HandlerContext(EntityType type, string id, DateTimeOffset 
     /// <summary>The state before the handler.</summary>
     public ByteString Stored { get; init; } = ByteString.Empty;
 
+    /// <summary>Whether a timer or an item creates the entity, even if its state stays as it is.</summary>
+    public bool Begins => !exists
+        && (Outcome.Timers.Any(static timer => timer.Message is not null) || _collections is { HasItemAtHand: true }
+            || Outcome.Collections.Any(static edits => edits.Items.Any(static item => !item.Value.IsEmpty)));
+
     /// <summary>Null unless the entity is a process.</summary>
     public StepRunner? Process { get; set; }
     public Outcome Outcome { get; } = new();

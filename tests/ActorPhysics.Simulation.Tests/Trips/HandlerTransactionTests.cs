@@ -68,6 +68,19 @@ public sealed class HandlerTransactionTests
     });
 
     [Fact]
+    public void Handlers_that_overlap_at_one_entity_lose_no_change() => Hotel.Play(world =>
+    {
+        string purse = world.NewPurse(shard: 2, coins: 1);
+        string[] hotels = [.. Enumerable.Range(0, 6).Select(number => world.NewId(Hotel.Name, number % 3))];
+
+        world.Count(() => world.Client.TransactAsync(transaction =>
+            Task.WhenAll(hotels.Select(hotel => transaction.Get<Hotel>(hotel).AskAsync(new Tip(purse))))));
+
+        Assert.Equal(7, world.Add(purse, 0));
+        Assert.All(hotels, hotel => Assert.Equal(1, world.PriceOf($"{hotel}:1")));
+    });
+
+    [Fact]
     public void Handlers_that_call_each_other_and_transactions_on_the_same_entities_all_end() => Hotel.Play(world =>
     {
         string[] hotels = [.. Enumerable.Range(0, 3).Select(shard => world.NewId(Hotel.Name, shard))];
@@ -117,6 +130,15 @@ public sealed class HandlerTransactionTests
         Assert.Equal("2 1 1 ", Change("2", price: null));
         Assert.Equal("1 2 2 7", Change("new", price: 7));
         Assert.Equal("2 2 2 1", Change("3", price: 1));
+    });
+
+    [Fact]
+    public void A_handler_sees_that_an_item_or_a_timer_has_created_its_entity() => Hotel.Play(world =>
+    {
+        string hotel = world.NewId(Hotel.Name, shard: 1);
+
+        Assert.Equal(1, world.Await(() => world.Client.Get<Room>($"{hotel}:1").AskAsync(new Reserve(ByTimer: false))));
+        Assert.Equal(2, world.Await(() => world.Client.Get<Room>($"{hotel}:2").AskAsync(new Reserve(ByTimer: true))));
     });
 
     [Theory]

@@ -12,12 +12,18 @@ internal sealed record Book(string[] Rooms, string? Guest = null, bool RefusesAf
 /// <summary>Moves a coin to a purse or another hotel, and replies with the coins left.</summary>
 internal sealed record Give(string To, bool IsHotel = false) : IRequest<int>;
 
+/// <summary>Adds a coin to a purse, and then waits for a room, so that another handler can pass.</summary>
+internal sealed record Tip(string Purse);
+
 internal sealed record Receive;
 
 internal sealed record CountRooms : IRequest<long>;
 
 /// <summary>Changes the own price, or closes the room. Replies with what it and its hotel then read.</summary>
 internal sealed record Reprice(int? Price) : IRequest<string>;
+
+/// <summary>Sets a note or a timer and leaves the state alone. Replies with the number of the hotel's rooms.</summary>
+internal sealed record Reserve(bool ByTimer) : IRequest<int>;
 
 internal sealed record Misuse(string How);
 
@@ -44,6 +50,8 @@ internal sealed class Room : Entity<RoomState>
 {
     public const string Name = "room@hotel";
 
+    public DurableMap<string> Notes => MapOf<string>("notes");
+
     public void Handle(SetRoom set) => State = new RoomState { Price = set.Price, Guest = set.Guest, Kind = set.Kind };
 
     public void Handle(Receive _) => State.Price++;
@@ -66,6 +74,20 @@ internal sealed class Room : Entity<RoomState>
 
         Task<long> CountAsync() =>
             this.States<RoomState>().InPartition(hotel).Where(room => room.Price > 0).CountAsync();
+    }
+
+    public async Task<int> HandleAsync(Reserve reserve)
+    {
+        if (reserve.ByTimer)
+        {
+            SetTimer("check", TimeSpan.FromDays(1), new Receive());
+        }
+        else
+        {
+            Notes.Set("guest", "anna");
+        }
+
+        return (await this.States<RoomState>().InPartition(Id.Split(':')[0]).ListAsync()).Items.Count;
     }
 
     public void Handle(CloseRoom close)
@@ -107,6 +129,12 @@ internal sealed class Hotel : Entity<HotelState>
             ? this.Get<Hotel>(give.To).AskAsync(new Receive())
             : this.Get<Purse>(give.To).AskAsync(new AddCoins(1)));
         return --State.Coins;
+    }
+
+    public async Task HandleAsync(Tip tip)
+    {
+        await this.Get<Purse>(tip.Purse).AskAsync(new AddCoins(1));
+        await this.Get<Room>($"{Id}:1").AskAsync(new Receive());
     }
 
     public void Handle(Receive _) => State.Coins++;
