@@ -193,6 +193,7 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         _consumers.FindProblems(showsData).Concat(_absent.Problems)
             .Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData))
             .Concat(_partitions.FindProblems(showsData))
+            .Concat(BlockedReports.ProblemsOf(Crashes.Blocked, showsData))
             .Concat(Names.FindProblems().Select(problem => new NodeProblem(problem, BlocksReadiness: true)));
 
     /// <summary>Random, so that no version comes back after a deletion or a restore. Callable on any loop.</summary>

@@ -35,10 +35,12 @@ internal sealed class LargePartitions(NodeCore node, EntityRuntime runtime) : IT
     /// <param name="showsData">Whether the reader may see ids.</param>
     public IEnumerable<NodeProblem> FindProblems(bool showsData) =>
         from each in _walked.Values.SelectMany(static shard => shard.Large)
-        let name = showsData ? $"The partition '{each.Place}'" : $"A partition of '{each.Place.Split('/')[0]}'"
-        select new NodeProblem(
-            $"{name} has {each.Bytes / 1024} KiB, over half the size at which a shard splits, and no split divides it.",
-            BlocksReadiness: false);
+        let size = $"has {each.Bytes / 1024} KiB, over half the size at which a shard splits, and no split divides it."
+        let withoutId = $"A partition of '{each.Place.Split('/')[0]}' {size}"
+        select new NodeProblem(showsData ? $"The partition '{each.Place}' {size}" : withoutId, BlocksReadiness: false)
+        {
+            Stall = withoutId,
+        };
 
     private long LimitBytes => node.Options.Config.SplitAboveBytes / 2;
 

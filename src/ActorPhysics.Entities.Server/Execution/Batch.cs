@@ -116,7 +116,7 @@ internal sealed class Batch(
         Attempt stuck = _running;
         bool wasUnderWay = stuck.Flow.IsUnderWay;
         stuck.Call.IsStuck = true;
-        runtime.Services.Flows.Blocked.Abandon(stuck.Flow, stuck.Call.Call.Message, HandlerRun.TimedOut());
+        runtime.Crashes.Blocked.Abandon(stuck.Flow, stuck.Call.Call.Message, HandlerRun.TimedOut());
         return wasUnderWay ? stuck.Call : null;
     }
 
@@ -409,7 +409,7 @@ internal sealed class Batch(
             throw HandlerRun.TimedOut();
         }
 
-        if (runtime.Services.Flows.Blocked.HoldsBack(owner.Key, call.Call.Message))
+        if (runtime.Crashes.Blocked.HoldsBack(owner.Key, call.Call.Message, State.Bytes))
         {
             throw HandlerRun.StillBlocked();
         }

@@ -38,7 +38,7 @@ internal abstract class UnqueuedRun<TAnswer>(EntityShard shard, PendingCall call
         }
 
         End(TimedOut);
-        Runtime.Services.Flows.Blocked.Abandon(Flow, message, HandlerRun.TimedOut());
+        Runtime.Crashes.Blocked.Abandon(Flow, message, HandlerRun.TimedOut());
     }
 
     /// <summary>Runs off the loop, and does not throw.</summary>
@@ -60,7 +60,9 @@ internal abstract class UnqueuedRun<TAnswer>(EntityShard shard, PendingCall call
     protected EntityType Admit()
     {
         EntityType type = Runtime.Types.Find(call.Call.Key.Span) ?? throw Runtime.Types.Unknown($"'{call.Call.Key.ToStringUtf8()}'");
-        return Runtime.Services.Flows.Blocked.HoldsBack(call.Call.Key, message) ? throw HandlerRun.StillBlocked() : type;
+        return Runtime.Crashes.Blocked.HoldsBack(call.Call.Key, message, state: null)
+            ? throw HandlerRun.StillBlocked()
+            : type;
     }
 
     private async Task RunAndEndAsync()

@@ -67,7 +67,7 @@ internal sealed class LocalCall(EntityRuntime runtime, ShardReader shard, Entity
         {
             Finish(reply: null);
         }
-        else if (runtime.Services.Flows.Blocked.HoldsBack(Key, call.Message))
+        else if (runtime.Crashes.Blocked.HoldsBack(Key, call.Message, _basis.State.Bytes))
         {
             Finish(Outcomes.ReplyOf(HandlerRun.StillBlocked()));
         }
@@ -139,7 +139,7 @@ internal sealed class LocalCall(EntityRuntime runtime, ShardReader shard, Entity
         {
             _isAbandoned = true;
             runtime.Log.Failure(Key, call.Message, HandlerRun.TimedOut());
-            runtime.Services.Flows.Blocked.Abandon(_flow, call.Message, HandlerRun.TimedOut());
+            runtime.Crashes.Blocked.Abandon(_flow, call.Message, HandlerRun.TimedOut());
             Finish(Outcomes.ReplyOf(HandlerRun.TimedOut()));
         }
     }

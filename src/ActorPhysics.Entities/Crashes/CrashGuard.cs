@@ -24,6 +24,9 @@ internal sealed class CrashGuard
 
     public CrashRecord Evidence => _evidence;
 
+    /// <summary>Of the node's activations and of all its clients' transactions.</summary>
+    public BlockedHandlers Blocked { get; } = new();
+
     public long HeapLimitBytes { get; set; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>Null on a node without the file.</summary>

@@ -10,7 +10,14 @@ internal sealed class BlockedHandlers
     // Bounds the retries that differ, for example by a timestamp.
     private const int MostPerHandler = 4;
 
+    // Each try that fails stalls the entity for the whole time limit.
+    private const int MostPerRequest = 2;
+
     private ImmutableArray<Run> _runs = [];
+
+    /// <summary>The entity's key and the request's name of each.</summary>
+    public IEnumerable<(ByteString Entity, string Request)> Present =>
+        _runs.Where(static run => run.Flow.OccupiesThread).Select(static run => (run.Flow.Entity!, run.Message.Name));
 
     /// <summary>Gives up a handler, and remembers it if it occupies a thread.</summary>
     public void Abandon(Flow flow, Message message, Exception reason)
@@ -20,13 +27,20 @@ internal sealed class BlockedHandlers
     }
 
     /// <summary>Whether the entity's handler must not start for this message.</summary>
-    public bool HoldsBack(ByteString entity, Message message)
+    /// <param name="state">What it would run on, since a mended state may end the trouble. Null if unknown.</param>
+    public bool HoldsBack(ByteString entity, Message message, ByteString? state)
     {
-        int blocked = 0;
+        int ofHandler = 0, ofRequest = 0;
         foreach (Run run in _runs)
         {
-            bool isSameHandler = run.Flow.OccupiesThread && run.Flow.Entity == entity && run.Message.Name == message.Name;
-            if (isSameHandler && (run.Message.Json == message.Json || ++blocked == MostPerHandler))
+            if (!run.Flow.OccupiesThread || run.Flow.Entity != entity || run.Message.Name != message.Name)
+            {
+                continue;
+            }
+
+            bool isSameState = state is null || state == run.Flow.FirstState;
+            if ((run.Message.Json == message.Json && (isSameState || ++ofRequest == MostPerRequest))
+                || ++ofHandler == MostPerHandler)
             {
                 return true;
             }

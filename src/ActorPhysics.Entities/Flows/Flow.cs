@@ -50,6 +50,9 @@ internal sealed class Flow(FlowHost host, ByteString? entity)
     /// <summary>Null unless it is a transaction's body, or a handler that has called or read another entity.</summary>
     public EntityTransaction? Transaction { get; set; }
 
+    /// <summary>The stored state on which its handler began; null if it runs none.</summary>
+    public ByteString? FirstState { get; set; }
+
     /// <summary>Marks the threads that the flow occupies. Set it before <see cref="Start"/>.</summary>
     public GuardedRun? Guarded { get; set; }
 

@@ -25,8 +25,6 @@ internal sealed partial class FlowHost(ILogger? logger)
 
     public ILogger? Logger => logger;
 
-    public BlockedHandlers Blocked { get; } = new();
-
     public static FlowHost For(ClientRuntime runtime, EntityTypes types, ILogger? logger) => new(logger)
     {
         IsSimulated = runtime.IsSimulated,

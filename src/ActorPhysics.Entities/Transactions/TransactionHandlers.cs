@@ -53,7 +53,7 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 #pragma warning restore MA0042
 
         // An earlier attempt may have been given up a moment ago, with a handler that is merely slow.
-        while (Host.Blocked.HoldsBack(key, message) && !body.HasEnded)
+        while (entities.Crashes.Blocked.HoldsBack(key, message, state.Bytes) && !body.HasEnded)
         {
             await entities.Caller.Runtime.DelayAsync(BlockedPollInterval, entities.Caller.Clock, CancellationToken.None).ConfigureAwait(false);
             await Host.SwitchThread();
@@ -98,7 +98,7 @@ internal sealed class TransactionHandlers(EntityClient entities, Flow body)
 
         foreach ((Flow flow, Message message) in running)
         {
-            Host.Blocked.Abandon(flow, message, Ended());
+            entities.Crashes.Blocked.Abandon(flow, message, Ended());
         }
     }
 

@@ -282,6 +282,7 @@ internal sealed class EntityType
             return await StepWork.EraseAsChildAsync(this, id, stored, message, services).ConfigureAwait(false);
         }
 
+        services.Flow?.FirstState = stored.Bytes;
         using RequestValues.Scope values = message.Context.Enter();
         using Activity? span = EntitySpans.StartHandler(Name, id, message, services.Cause);
         try

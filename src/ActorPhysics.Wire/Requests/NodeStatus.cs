@@ -193,7 +193,7 @@ internal sealed record NodeProblem(string Description, bool BlocksReadiness)
 
     public bool IsOfArchive { get; init; }
 
-    /// <summary>If a consumer or a projection has stalled: the start of the description, which has no data of entities. Otherwise empty.</summary>
+    /// <summary>What every viewer may see, if the description can have data of entities. Otherwise empty.</summary>
     public string Stall { get; init; } = "";
 
     /// <summary>Whether the <see cref="Stall"/> is that of work which is set aside.</summary>

@@ -1,10 +1,12 @@
 using ActorPhysics.Entities.Transactions;
 using ActorPhysics.Entities.Types;
+using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
 using Google.Protobuf;
 
 namespace ActorPhysics.Hosts.Tests.Entities;
 
+[Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class TransactionRoundTests
 {
     [Fact]

@@ -98,6 +98,11 @@ public sealed class PartitionTests
             async () => (health = (await cluster.RunAsync("health")).Output).Contains("partition"));
 
         Assert.Contains("'store/large'", Assert.Single(health.Split('\n'), line => line.Contains("partition")));
+
+        // The dashboard shows this text to viewers who may not see ids.
+        string forAll = (await cluster.StatusAsync(1)).Problems
+            .First(problem => problem.Description.Contains("partition")).Stall;
+        Assert.StartsWith("A partition of 'store' has", forAll);
     }
 
     [Fact]
