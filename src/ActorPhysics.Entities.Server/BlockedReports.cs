@@ -15,5 +15,5 @@ internal static class BlockedReports
         group key by (Type: key.Split('/')[0], run.Request) into keys
         let withoutId = $"{keys.Count()} run(s) of the handler of {keys.Key.Request} in '{keys.Key.Type}' {Trouble}"
         let text = showsData ? $"{withoutId} One is of '{keys.First()}'." : withoutId
-        select new NodeProblem(text, BlocksReadiness: false) { Stall = withoutId };
+        select new NodeProblem(text, BlocksReadiness: false) { OfEntities = withoutId };
 }

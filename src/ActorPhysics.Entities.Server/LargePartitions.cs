@@ -39,7 +39,7 @@ internal sealed class LargePartitions(NodeCore node, EntityRuntime runtime) : IT
         let withoutId = $"A partition of '{each.Place.Split('/')[0]}' {size}"
         select new NodeProblem(showsData ? $"The partition '{each.Place}' {size}" : withoutId, BlocksReadiness: false)
         {
-            Stall = withoutId,
+            OfEntities = withoutId,
         };
 
     private long LimitBytes => node.Options.Config.SplitAboveBytes / 2;

@@ -11,7 +11,7 @@ internal sealed class BlockedHandlers
     private const int MostPerHandler = 4;
 
     // Each try that fails stalls the entity for the whole time limit.
-    private const int MostPerRequest = 2;
+    private const int MostStatesPerRequest = 2;
 
     private ImmutableArray<Run> _runs = [];
 
@@ -28,25 +28,17 @@ internal sealed class BlockedHandlers
 
     /// <summary>Whether the entity's handler must not start for this message.</summary>
     /// <param name="state">What it would run on, since a mended state may end the trouble. Null if unknown.</param>
-    public bool HoldsBack(ByteString entity, Message message, ByteString? state)
+    public bool HoldsBack(ByteString entity, Message message, ByteString? state) =>
+        !_runs.IsEmpty && HasRunInTheWay(entity, message, state);
+
+    private bool HasRunInTheWay(ByteString entity, Message message, ByteString? state)
     {
-        int ofHandler = 0, ofRequest = 0;
-        foreach (Run run in _runs)
-        {
-            if (!run.Flow.OccupiesThread || run.Flow.Entity != entity || run.Message.Name != message.Name)
-            {
-                continue;
-            }
-
-            bool isSameState = state is null || state == run.Flow.FirstState;
-            if ((run.Message.Json == message.Json && (isSameState || ++ofRequest == MostPerRequest))
-                || ++ofHandler == MostPerHandler)
-            {
-                return true;
-            }
-        }
-
-        return false;
+        Run[] ofHandler = [.. _runs.Where(
+            run => run.Flow.OccupiesThread && run.Flow.Entity == entity && run.Message.Name == message.Name)];
+        ByteString?[] tried =
+            [.. ofHandler.Where(run => run.Message.Json == message.Json).Select(run => run.Flow.FirstState).Distinct()];
+        return ofHandler.Length >= MostPerHandler || tried.Length >= MostStatesPerRequest
+            || Array.Exists(tried, earlier => state is null || earlier == state);
     }
 
     private sealed record Run(Flow Flow, Message Message);

@@ -106,7 +106,7 @@ internal sealed class ClusterPoller(ClusterSource source, TimeProvider time)
         }
 
         // Every viewer sees the findings. The application's page has the details of a stall, for those who may see entities.
-        status = status with { Problems = [.. status.Problems.Select(each => each.Stall is "" ? each : each with { Description = each.Stall })] };
+        status = status with { Problems = [.. status.Problems.Select(each => each.WithoutData())] };
         return new PolledNode(node, status, Now, Trouble: null)
         {
             Causal = answers[1].IsDone && GeneratedMessages.TryParse(InspectReply.Parser, answers[1].Result.Span, out InspectReply? reply) ? reply : null,

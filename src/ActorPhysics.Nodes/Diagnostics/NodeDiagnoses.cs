@@ -58,6 +58,8 @@ internal static class NodeDiagnoses
             ProblemKind.StalledConsumer => As(
                 "Consumer stalled",
                 "Remove the cause, or skip the event with 'actorphysics entities skip-event'. See docs/operations/consumers.md.").AtOnce(),
+            ProblemKind.Entities =>
+                As("Entities", "Mend the code or the data that it names.").AtOnce(),
             ProblemKind.NotServing => As("Not serving", "Read the node's log. A new space waits until enough nodes run a build that has it.").IfLasting(problem.Node),
             ProblemKind.OutOfSync => As("Backup out of sync", "Bring it back; it rejoins when it has caught up. Until then, stop no in-sync member.").IfLasting(),
             ProblemKind.BelowMinInSync => As("Below min-in-sync", "Bring the other members back, or replace them with 'actorphysics members'. Commands commit again when they have enough copies.").AtOnce(),

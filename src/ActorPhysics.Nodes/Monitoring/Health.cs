@@ -134,6 +134,8 @@ public sealed class Health
             problem with { Description = "a consumer of events has stalled; see 'actorphysics health'" },
         ProblemKind.SetAside =>
             problem with { Description = "work of an entity is set aside; see 'actorphysics health'" },
+        ProblemKind.Entities =>
+            problem with { Description = "some entities need attention; see 'actorphysics health'" },
         _ => problem,
     }));
 
@@ -236,6 +238,7 @@ public sealed class Health
                     { IsOfArchive: true } => ProblemKind.Archive,
                     { IsOfCrashes: true } => ProblemKind.SetAside,
                     { Stall.Length: > 0 } => ProblemKind.StalledConsumer,
+                    { OfEntities.Length: > 0 } => ProblemKind.Entities,
                     _ => ProblemKind.NotServing,
                 },
                 Node = status.Node,

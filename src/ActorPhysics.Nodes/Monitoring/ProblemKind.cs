@@ -43,4 +43,7 @@ internal enum ProblemKind
 
     /// <summary>A consumer or a projection of events keeps failing, or hangs.</summary>
     StalledConsumer,
+
+    /// <summary>A handler does not stop, or a partition is too large.</summary>
+    Entities,
 }

@@ -193,11 +193,17 @@ internal sealed record NodeProblem(string Description, bool BlocksReadiness)
 
     public bool IsOfArchive { get; init; }
 
-    /// <summary>What every viewer may see, if the description can have data of entities. Otherwise empty.</summary>
+    /// <summary>If a consumer or a projection has stalled: the start of the description, which has no data of entities. Otherwise empty.</summary>
     public string Stall { get; init; } = "";
 
     /// <summary>Whether the <see cref="Stall"/> is that of work which is set aside.</summary>
     public bool IsOfCrashes { get; init; }
+
+    /// <summary>If the cause lies in the data or the code of entities: the description without their ids.</summary>
+    public string OfEntities { get; init; } = "";
+
+    /// <summary>As a viewer sees it who may not see entities.</summary>
+    public NodeProblem WithoutData() => Stall + OfEntities is [_, ..] text ? this with { Description = text } : this;
 }
 
 /// <summary>A transaction that is not over.</summary>
@@ -327,6 +333,7 @@ internal static class StatusMapping
         Archive = problem.IsOfArchive,
         Stall = problem.Stall,
         Crashes = problem.IsOfCrashes,
+        OfEntities = problem.OfEntities,
     };
 
     private static NodeProblem FromMessage(Protos.NodeProblem message) =>
@@ -338,6 +345,7 @@ internal static class StatusMapping
             IsOfArchive = message.Archive,
             Stall = message.Stall,
             IsOfCrashes = message.Crashes,
+            OfEntities = message.OfEntities,
         };
 
     private static Protos.GroupStatus ToMessage(GroupStatus status)

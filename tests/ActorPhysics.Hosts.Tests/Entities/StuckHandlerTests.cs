@@ -34,11 +34,13 @@ public sealed class StuckHandlerTests
         string refusal = await EntityCluster.FailsAsync(
             EntityFailure.HandlerFailed, () => entities.Get<Wallet>("anna").AskAsync(block));
         string health = (await cluster.RunAsync("health")).Output;
+        string diagnosis = (await cluster.RunAsync("diagnose")).Output;
         gate.Set();
 
         Assert.Contains("still blocks", refusal, StringComparison.Ordinal);
         Assert.Contains("2 run(s) of the handler of Run in 'wallet'", health, StringComparison.Ordinal);
         Assert.Contains("'wallet/anna'", health, StringComparison.Ordinal);
+        Assert.Contains("Mend the code or the data", diagnosis, StringComparison.Ordinal);
         await HostCluster.UntilAsync(
             async () => !(await cluster.RunAsync("health")).Output.Contains("given up", StringComparison.Ordinal));
     }

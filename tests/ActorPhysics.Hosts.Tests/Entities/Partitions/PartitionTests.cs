@@ -101,7 +101,7 @@ public sealed class PartitionTests
 
         // The dashboard shows this text to viewers who may not see ids.
         string forAll = (await cluster.StatusAsync(1)).Problems
-            .First(problem => problem.Description.Contains("partition")).Stall;
+            .First(problem => problem.Description.Contains("partition")).WithoutData().Description;
         Assert.StartsWith("A partition of 'store' has", forAll);
     }
 
