@@ -208,8 +208,8 @@ internal sealed class SqlShop(NpgsqlDataSource database) : IShop
     private async Task<T> OnceAsync<T>(HttpContext http, Func<NpgsqlConnection, Task<T>> body)
     {
         string key = http.Request.Headers["Idempotency-Key"].ToString();
-        await using NpgsqlConnection db = await database.OpenConnectionAsync();
-        await using NpgsqlTransaction transaction = await db.BeginTransactionAsync();
+        await using NpgsqlConnection db = await database.OpenConnectionAsync(CancellationToken.None);
+        await using NpgsqlTransaction transaction = await db.BeginTransactionAsync(CancellationToken.None);
         T reply = await body(db);
         const string Insert = "insert into receipt values ($1, $2) on conflict do nothing returning 1";
         if (await QueryAsync(db, Insert, key, JsonSerializer.Serialize(reply)) is [])
@@ -218,7 +218,7 @@ internal sealed class SqlShop(NpgsqlDataSource database) : IShop
             return JsonSerializer.Deserialize<T>((string)stored)!;
         }
 
-        await transaction.CommitAsync();
+        await transaction.CommitAsync(CancellationToken.None);
         return reply;
     }
 }
