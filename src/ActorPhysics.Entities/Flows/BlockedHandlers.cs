@@ -28,8 +28,19 @@ internal sealed class BlockedHandlers
 
     /// <summary>Whether the entity's handler must not start for this message.</summary>
     /// <param name="state">What it would run on, since a mended state may end the trouble. Null if unknown.</param>
-    public bool HoldsBack(ByteString entity, Message message, ByteString? state) =>
-        !_runs.IsEmpty && HasRunInTheWay(entity, message, state);
+    public bool HoldsBack(ByteString entity, Message message, ByteString? state)
+    {
+        // Every call asks, and a run that has ended stays listed. So other entities must not pay for the search.
+        foreach (Run run in _runs)
+        {
+            if (run.Flow.OccupiesThread && run.Flow.Entity == entity)
+            {
+                return HasRunInTheWay(entity, message, state);
+            }
+        }
+
+        return false;
+    }
 
     private bool HasRunInTheWay(ByteString entity, Message message, ByteString? state)
     {
