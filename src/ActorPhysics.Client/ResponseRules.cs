@@ -1,5 +1,6 @@
 using System.Text;
 using ActorPhysics.Client.Connections;
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Routing;
 using ActorPhysics.Client.Transactions;
@@ -24,6 +25,7 @@ internal sealed class ResponseRules(ClientCore core)
     /// <summary>Handles one response. Returns the request if it has ended; the caller completes it outside the gate.</summary>
     public PendingRequest? Take(NodeConnection connection, in ClientResponse response, ReadOnlyMemory<byte> proof)
     {
+        WaitMeter.OfProcess.Hear(TimeSpan.FromMilliseconds(response.WaitMs));
         if (core.Pending.Find(response.RequestId) is not { } request || request.Connection != connection)
         {
             // A second answer, or one to an attempt that was given up.

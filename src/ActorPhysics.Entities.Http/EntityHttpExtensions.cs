@@ -74,7 +74,7 @@ public static class EntityHttpExtensions
     /// <summary>
     /// Turns each <see cref="RequestException"/> into problem details (RFC 9457). What is not the caller's fault is logged, and not shown.
     /// It gives each call and transaction the request's <c>Idempotency-Key</c>.
-    /// It also refuses the requests that an overloaded route cannot begin within <see cref="EntityHttpOptions.WaitBudget"/>.
+    /// It also refuses the requests that an overloaded service cannot begin within <see cref="EntityHttpOptions.WaitBudget"/>.
     /// </summary>
     public static IApplicationBuilder UseEntityProblemDetails(this IApplicationBuilder app)
     {
@@ -83,9 +83,13 @@ public static class EntityHttpExtensions
         if (options.WaitBudget != Timeout.InfiniteTimeSpan)
         {
             // The application's clock may be one that a test stops or skips.
-            app.Use(next => new AdmissionMiddleware(next, options.WaitBudget, TimeProvider.System)
+            var gate = new AdmissionGate(options.WaitBudget, TimeProvider.System);
+            EntityClient? known = null;
+            EntityClient? FindClient() => known ??= app.ApplicationServices.GetService<EntityClient>();
+            app.Use(next => new AdmissionMiddleware(next, gate)
             {
-                OnRefused = () => AdmissionRefusals.CountIn(app.ApplicationServices.GetService<EntityClient>()),
+                FindTenant = () => RequestValues.All.Count == 0 ? null : AdmissionClient.TenantOf(FindClient()),
+                OnRefused = () => AdmissionClient.CountRefusal(FindClient()),
             }.InvokeAsync);
         }
 

@@ -41,8 +41,11 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
     public bool HasClient() => Volatile.Read(ref _client) is not null;
 
     /// <summary>The simulator replaces it.</summary>
-    public Action<Action> RunHandlers { get; init; } =
-        static work => HandlerThreads.Shared.Run(work, isDelivery: work.Target is Batch { HasClients: false });
+    public Action<Action> RunHandlers { get; init; } = static work =>
+    {
+        HandlerThreads.Shared.MeasureWait();
+        HandlerThreads.Shared.Run(work, isDelivery: work.Target is Batch { HasClients: false });
+    };
 
     /// <summary>The entity whose handlers some work of <see cref="RunHandlers"/> runs; null for other work.</summary>
     public static string? EntityOf(Action work) => (work.Target as Batch)?.Owner.Key.ToStringUtf8();

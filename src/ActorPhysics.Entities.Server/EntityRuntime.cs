@@ -101,6 +101,8 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
     public ClaimClient Claims { get; }
     public CrashGuard Crashes { get; }
 
+    public Storms Storms { get; } = new();
+
     public StoredNames Names { get; }
     public EntityDeliverer Deliverer { get; }
     public AttemptRunner Attempts { get; }
@@ -193,6 +195,7 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         _consumers.FindProblems(showsData).Concat(_absent.Problems)
             .Concat(CrashReports.ProblemsOf(Crashes.Evidence, showsData))
             .Concat(_partitions.FindProblems(showsData))
+            .Concat(Storms.FindProblems(_node.Loop.Now))
             .Concat(BlockedReports.ProblemsOf(Crashes.Blocked, showsData))
             .Concat(Names.FindProblems().Select(problem => new NodeProblem(problem, BlocksReadiness: true)));
 

@@ -310,7 +310,8 @@ public sealed class EntityStates<TState>
         EntityStates<TState> once = ReportingOnce();
         return _view is not null
             ? read(this)
-            : OneMoment.ReadAsync(Caller, Timeout, isPage, view => read(once.In(view)), cancellation);
+            : CallWatch.CountAsCallAsync(
+                () => OneMoment.ReadAsync(Caller, Timeout, isPage, view => read(once.In(view)), cancellation));
     }
 
     /// <summary>For a read that may begin again.</summary>
@@ -330,7 +331,6 @@ public sealed class EntityStates<TState>
 
     internal async ValueTask<OrderedSearch> NewSearchAsync(ReadGate gate, CancellationToken cancellation)
     {
-        CallWatch.Current?.HasQueried = true;
         await _entities.RequireKnownAsync(_type, cancellation).ConfigureAwait(false);
         return new OrderedSearch(_entities.Caller, _type, _entities.Timeout, Skip, gate, _view, _scope);
 

@@ -183,6 +183,8 @@ public sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
 
     internal ClientPressure ClientPressure { get; } = new();
 
+    internal LoopWaits Waits => field ??= new LoopWaits(Ports.Sensors.Waits);
+
     internal LogCache LogCache { get; }
 
     internal GroupOrigins Origins { get; }

@@ -15,6 +15,7 @@ internal static class PauseCommands
 {
     // A split may add a group while the command runs, so it reads again until every group agrees.
     private const int MaxRounds = 5;
+    private const string NoChoice = "give exactly one of a destination, --timers, --messages-to and --all";
 
     public static Command CreatePause(OutboxScope scope) =>
         Create(scope, "pause", "Pause a destination, the timers, or all queues. Example: actorphysics outbox pause cards", isPause: true);
@@ -27,14 +28,21 @@ internal static class PauseCommands
         var destination = new Argument<string?>("destination") { Description = "Only this destination.", Arity = ArgumentArity.ZeroOrOne };
         var timers = new Option<bool>("--timers") { Description = "Only the timers of entities." };
         var all = new Option<bool>("--all") { Description = "All destinations and timers." };
-        var command = new Command(name, description) { destination, timers, all };
+        var messagesTo = new Option<string?>("--messages-to")
+        {
+            Description = "Only the messages and answers to the entities of this type.",
+        };
+        var command = new Command(name, description) { destination, timers, messagesTo, all };
         command.SetAction(async (parsed, cancellation) =>
         {
-            bool[] choices = [parsed.GetValue(destination) is not null, parsed.GetValue(timers), parsed.GetValue(all)];
-            var control = new SetPaused(parsed.GetValue(timers) ? OwedQueues.Timers : parsed.GetValue(destination), isPause);
+            string? mark = parsed.GetValue(messagesTo) is [_, ..] type ? MessagePauses.MarkOf(type) : null;
+            bool[] choices =
+                [parsed.GetValue(destination) is not null, parsed.GetValue(timers), mark is not null, parsed.GetValue(all)];
+            var control =
+                new SetPaused(parsed.GetValue(timers) ? OwedQueues.Timers : mark ?? parsed.GetValue(destination), isPause);
 
             // A shell turns an unquoted $timers into nothing, which must not mean everything.
-            if ((choices.Count(isGiven => isGiven) != 1 ? "give exactly one of a destination, --timers and --all" : control.Mistake) is { } mistake)
+            if ((choices.Count(isGiven => isGiven) != 1 ? NoChoice : control.Mistake) is { } mistake)
             {
                 throw new ArgumentException(mistake);
             }
@@ -85,7 +93,19 @@ internal static class PauseCommands
     /// </summary>
     private static List<SetPaused> StepsOf(SetPaused control, PausedQueues paused)
     {
+        if (control.Queue is { } queue && MessagePauses.IsMark(queue))
+        {
+            return control.IsInForce(paused) ? [] : [ImportMarks.Set(queue, isPresent: control.IsPaused, paused)];
+        }
+
         List<SetPaused> steps = control.IsInForce(paused) ? [] : [control];
+        if (control is { Queue: null, IsPaused: true } && steps is not [])
+        {
+            // A pause of all queues clears the marks, and must not let any messages go on.
+            steps.AddRange(paused.Exceptions.Where(MessagePauses.IsMark)
+                .Select(mark => ImportMarks.Set(mark, isPresent: true, PausedQueues.All)));
+        }
+
         if (control.Queue == OwedQueues.Timers)
         {
             IEnumerable<string> marks = control.IsPaused ? ImportMarks.OwnersIn(paused) : paused.Exceptions.Where(ImportMarks.IsOne);
@@ -103,7 +123,9 @@ internal static class PauseCommands
             return;
         }
 
-        string what = control.Queue is null ? "all queues" : $"'{control.Queue}'";
+        string what = control.Queue is null ? "all queues"
+            : MessagePauses.IsMark(control.Queue) ? $"the messages to '{control.Queue.Split('/', 2)[1]}'"
+            : $"'{control.Queue}'";
         string others = changed < pages.Length ? "; the others were so already" : "";
         Console.WriteLine($"{(control.IsPaused ? "paused" : "resumed")} {what} in {changed} of {pages.Length} groups{others}");
 
@@ -115,7 +137,8 @@ internal static class PauseCommands
 
         // Groups learn the names of destinations only from their effects, so a misspelt one cannot be refused.
         bool isOwedAnything = pages.SelectMany(page => page.Queues).Any(queue => queue.Name == control.Queue && queue.Pending + queue.Dead > 0);
-        if (control is { IsPaused: true, Queue: not (null or OwedQueues.Timers) } && !isOwedAnything)
+        if (control is { IsPaused: true, Queue: not (null or OwedQueues.Timers) } && !isOwedAnything
+            && !MessagePauses.IsMark(control.Queue))
         {
             Console.WriteLine($"Nothing is owed to {what} now. Check the name if you expected otherwise.");
         }

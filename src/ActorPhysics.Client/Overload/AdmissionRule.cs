@@ -3,130 +3,131 @@ using ActorPhysics.Core.Time;
 namespace ActorPhysics.Client.Overload;
 
 /// <summary>
-/// Decides which requests of one route run, wait or are refused. It is pure: requests and time go in, and decisions come out. As in CoDel, a queue
-/// that drains is a burst, and only one that stays beyond the budget is overload. See docs/design/overload.md.
+/// Decides which requests of a service run, wait or are refused. It is pure: requests, the time and the signal of
+/// <see cref="WaitMeter"/> go in, and decisions come out. See docs/design/overload.md.
 /// </summary>
-internal sealed class AdmissionRule(IRunningLimit limit)
+internal sealed class AdmissionRule(TimeSpan budget)
 {
     public const int MaxWaiting = 16 * 1024;
 
-    private const int FewCallers = 256;
+    private const int FirstLimit = 4;
+    private const int SharedCommit = 64;
+    private const int ShortQueue = 256;
+
+    // Each waiting request holds a connection, and new ones cost more than refusals.
+    private const int QueueInSurge = 64;
 
     public static readonly TimeSpan DefaultBudget = TimeSpan.FromMilliseconds(500);
 
-    // Both have the oldest first.
+    /// <summary>How often <see cref="Review"/> must be called while it <see cref="HasRequests"/>.</summary>
+    public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(25);
+
+    // A request that makes no call for so long waits for something else, such as a change or another service.
+    private static readonly TimeSpan LongestQuiet = Tick * 4;
+
+    // Both have the oldest first. A request leaves the first once it has caused a refusal.
     private readonly LinkedList<Ticket> _waiting = [];
     private readonly LinkedList<Ticket> _running = [];
+    private readonly LinkedList<RouteQueues> _turns = [];
+    private readonly Queue<Ticket> _decided = [];
 
-    // Since when the first in the queue has been overdue, and the figures of that moment.
-    private (MonotonicTime Since, int Length, int Callers)? _overdue;
-    private MonotonicTime _shedsUntil;
-    private MonotonicTime _judgesFrom;
-    private long _begun;
-
-    // The requests that wait or run, and the most since the queue was last empty.
+    private double _limit = FirstLimit;
+    private int _mostRunning;
+    private int _length;
     private int _callers;
-    private int _mostCallers;
+    private MonotonicTime _slowUntil;
+    private MonotonicTime _busyUntil;
+    private MonotonicTime _shedsUntil;
 
-    public IRunningLimit Limit => limit;
+    // Whether the queue has been long since the refusals began.
+    private bool _isSurge;
 
-    /// <summary>While it is true, <see cref="Decide"/> must also be called at every <see cref="Tick"/>.</summary>
-    public bool HasWaiting => _waiting.Count > 0;
+    // Since when the oldest request has been overdue, and how many waited or ran at that moment.
+    private (MonotonicTime Since, int Callers)? _overdue;
 
-    public TimeSpan Tick => limit.Budget / 10;
+    public bool HasRequests => _length + _running.Count > 0;
+
+    /// <summary>Ready work should wait so long at most.</summary>
+    private TimeSpan Target => budget / 32;
 
     public void Arrive(Ticket ticket, MonotonicTime now)
     {
-        ticket.Arrived = now;
-        ticket.BegunBefore = _begun;
-        limit.OnArrival();
+        ticket.Since = now;
         _callers++;
-        _mostCallers = HasWaiting ? Math.Max(_mostCallers, _callers) : _callers;
-        FreeOldPlaces(now);
-        if (!HasWaiting && limit.TryBegin(ticket, _running.Count, now))
+        if ((_length == 0 && _running.Count < _limit) || ticket.Route.HasOwnRoom(ticket, now, budget))
         {
-            Run(ticket, now);
+            Begin(ticket, now);
+            return;
         }
-        else if (_waiting.Count >= MaxWaiting)
+
+        ticket.Route.Enqueue(ticket);
+        _waiting.AddLast(ticket.Place);
+        _length++;
+        if (ticket.Route.Turn.List is null)
         {
-            ticket.State = TicketState.Refused;
+            _turns.AddLast(ticket.Route.Turn);
+        }
+
+        if (_length > (IsInSurge(now) ? QueueInSurge : MaxWaiting))
+        {
+            Shed(ticket, now);
+        }
+    }
+
+    /// <summary>The request has ended, or its caller has left the queue.</summary>
+    public void End(Ticket ticket, MonotonicTime now)
+    {
+        if (ticket.State is TicketState.Waiting or TicketState.Running or TicketState.Idle)
+        {
             _callers--;
-        }
-        else
-        {
-            _waiting.AddLast(ticket.Place);
-            limit.OnQueue(_waiting.First!.Value.Arrived, now, isShedding: now < _shedsUntil);
+            Remove(ticket, TicketState.Ended, now);
+            BeginWaiting(now);
         }
     }
 
-    /// <summary>The request has ended, or its caller has left the queue. <see cref="Decide"/> must follow.</summary>
-    /// <param name="took">How long it has waited for the cluster; null if that says nothing about the load.</param>
-    /// <param name="isAnswered">False if its caller has left, or its calls have timed out.</param>
-    public void End(Ticket ticket, MonotonicTime now, TimeSpan? took, bool isAnswered)
+    /// <param name="wait">The signal.</param>
+    public void Review(MonotonicTime now, TimeSpan wait)
     {
-        TimeSpan queued = (ticket.State == TicketState.Running ? ticket.Began : now) - ticket.Arrived;
-        if (!isAnswered && queued > limit.Budget)
+        ChangeLimit(now, wait);
+        _busyUntil = wait > Target / 2 ? now + budget : _busyUntil;
+        FreeIdlePlaces(now);
+        _mostRunning = _running.Count;
+        BeginWaiting(now);
+        if (IsOverloaded(now))
         {
-            limit.OnWaitedInVain(now);
+            RefuseOverdue(now);
         }
-
-        if (ticket.State == TicketState.Running && ticket.Began >= _judgesFrom && took is { } time)
-        {
-            limit.OnEnded(ticket.Began, time, isAnswered, now, isShedding: now < _shedsUntil);
-        }
-
-        _callers -= ticket.State is TicketState.Waiting or TicketState.Running ? 1 : 0;
-        ticket.Place.List?.Remove(ticket.Place);
-        ticket.PlaceInService.List?.Remove(ticket.PlaceInService);
-        ticket.State = TicketState.Ended;
     }
 
-    /// <summary>Returns a request whose wait is over, and that now runs or is refused. Call it until it returns null.</summary>
-    public Ticket? Decide(MonotonicTime now)
+    /// <summary>Returns a request whose wait is over, and that now runs or is refused; null if there is none.</summary>
+    public Ticket? TakeDecided() => _decided.TryDequeue(out Ticket? ticket) ? ticket : null;
+
+    private void ChangeLimit(MonotonicTime now, TimeSpan wait)
     {
-        if (_waiting.First is not { Value: var first })
+        // Other work, such as the JIT's, causes waits too. A few requests cannot end those, and share few commits.
+        double room = 1 - (wait / (Target * Math.Clamp(SharedCommit / _limit, 1, 4)));
+        if (room < 0)
+        {
+            _limit = Math.Max(1, Math.Min(_limit, _mostRunning) * Math.Max(0.9, 1 + (0.1 * room)));
+            _slowUntil = now + (budget * 2);
+            return;
+        }
+
+        // The signal lags, so the limit grows fast only while it is far from the target.
+        double limit = now < _slowUntil
+            ? _limit * (1 + (0.06 * room))
+            : Math.Max(_limit, _mostRunning) * (1 + (0.3 * room * room * room));
+        _limit = Math.Min(limit, Math.Max(FirstLimit, 2 * _mostRunning));
+    }
+
+    /// <summary>As in CoDel, a queue that drains is a burst, and only one that grows or stays is overload.</summary>
+    private bool IsOverloaded(MonotonicTime now)
+    {
+        TimeSpan waited = now - (_waiting.First?.Value.Since ?? now);
+        if (now >= _busyUntil || waited <= budget / 3)
         {
             _overdue = null;
-            return null;
-        }
-
-        FreeOldPlaces(now);
-        limit.OnQueue(first.Arrived, now, isShedding: now < _shedsUntil);
-        if (IsOverloaded(first, now))
-        {
-            _shedsUntil = now + (limit.Budget * 4);
-            _waiting.RemoveFirst();
-            first.State = TicketState.Refused;
-            _callers--;
-            return first;
-        }
-
-        if (!limit.TryBegin(first, _running.Count, now))
-        {
-            return null;
-        }
-
-        _waiting.RemoveFirst();
-        Run(first, now);
-        return first;
-    }
-
-    /// <summary>The running requests turn out to wait for one hot entity, so they must not count against the others.</summary>
-    public void ForgetRunning(MonotonicTime now)
-    {
-        _running.Clear();
-        _judgesFrom = now;
-    }
-
-    private bool IsOverloaded(Ticket first, MonotonicTime now)
-    {
-        TimeSpan waited = now - first.Arrived;
-        if (waited <= limit.Budget)
-        {
-            _overdue = null;
-
-            // At the present rate the queue holds more than a budget of work. An earlier refusal then shortens the wait of those that run.
-            return now < _shedsUntil && waited > limit.Budget / 2 && _waiting.Count > (_begun - first.BegunBefore) * (limit.Budget / waited);
+            return false;
         }
 
         if (now < _shedsUntil)
@@ -134,34 +135,115 @@ internal sealed class AdmissionRule(IRunningLimit limit)
             return true;
         }
 
-        (MonotonicTime since, int length, int callers) = _overdue ??= (now, _waiting.Count, _mostCallers);
-        if (!limit.IsProven || now - since < limit.Budget)
+        (MonotonicTime since, int before) = _overdue ??= (now, _callers);
+        if (now - since < budget / 2)
         {
             return false;
         }
 
-        _overdue = null;
-        bool drains = _waiting.Last!.Value.Arrived <= since || _waiting.Count < length * 0.9;
-
-        // Callers who wait for each answer slow down with the service, as on a node that has just started.
-        bool areSteady = _mostCallers <= Math.Min(FewCallers, callers * 1.05) && waited < limit.Budget * 3;
-        return !drains && !areSteady;
+        // Callers who await each answer slow down with the service. A short queue is that of a node that warms up.
+        _overdue = (now, _callers);
+        return _callers > 2 + (before * 1.02)
+            ? _length > ShortQueue || waited > budget * 2
+            : _callers >= before && waited > budget * 8;
     }
 
-    private void Run(Ticket ticket, MonotonicTime now)
+    /// <summary>Each overdue request causes one refusal, in the longest queue.</summary>
+    private void RefuseOverdue(MonotonicTime now)
     {
-        ticket.State = TicketState.Running;
-        ticket.Began = now;
-        _begun++;
-        _running.AddLast(ticket.Place);
-    }
-
-    /// <summary>A request that takes far longer than the others waits for something else, which may be a request in this very queue.</summary>
-    private void FreeOldPlaces(MonotonicTime now)
-    {
-        while (_running.First is { } oldest && now - oldest.Value.Began > limit.LongestHold)
+        _isSurge = _length > ShortQueue || IsInSurge(now);
+        TimeSpan patience = _isSurge ? budget / 3 : budget * 2;
+        while (_waiting.First is { Value: var overdue } && now - overdue.Since > patience)
         {
-            _running.RemoveFirst();
+            _waiting.RemoveFirst();
+            Shed(overdue, now);
+        }
+    }
+
+    private bool IsInSurge(MonotonicTime now) => _isSurge && now < _shedsUntil && now < _busyUntil;
+
+    private void Shed(Ticket waiting, MonotonicTime now)
+    {
+        Ticket victim = VictimOf(waiting);
+        _callers--;
+        Remove(victim, TicketState.Refused, now);
+        _decided.Enqueue(victim);
+        _shedsUntil = now + (budget * 2);
+    }
+
+    private Ticket VictimOf(Ticket waiting) =>
+        _turns.MaxBy(static route => route.Waiting) is { } longest && longest.Waiting > waiting.Route.Waiting
+            ? longest.OldestOfLongest(longest.Next)
+            : waiting.Route.OldestOfLongest(waiting);
+
+    /// <summary>A request that hangs, or waits for one in this very queue, must not keep its place.</summary>
+    private void FreeIdlePlaces(MonotonicTime now)
+    {
+        for (LinkedListNode<Ticket>? place = _running.First; place is { Value: var ticket };)
+        {
+            place = place.Next;
+            ticket.Since = ticket.Calls?.TakeActivity() == false ? ticket.Since : now;
+            if (now - ticket.Since > LongestQuiet || now - ticket.Began > budget * 10)
+            {
+                Remove(ticket, TicketState.Idle, now);
+            }
+        }
+    }
+
+    private void BeginWaiting(MonotonicTime now)
+    {
+        for (int passed = 0; passed < _turns.Count;)
+        {
+            RouteQueues route = _turns.First!.Value;
+            _turns.RemoveFirst();
+            _turns.AddLast(route.Turn);
+            if (route.Next is var next && (_running.Count < _limit || route.HasOwnRoom(next, now, budget)))
+            {
+                LeaveQueue(next);
+                Begin(next, now);
+                _decided.Enqueue(next);
+                passed = 0;
+            }
+            else
+            {
+                route.PassTurn();
+                passed++;
+            }
+        }
+    }
+
+    private void Begin(Ticket ticket, MonotonicTime now)
+    {
+        ticket.Route.Begin(ticket);
+        (ticket.State, ticket.Began, ticket.Since) = (TicketState.Running, now, now);
+        _running.AddLast(ticket.Place);
+        _mostRunning = Math.Max(_mostRunning, _running.Count);
+    }
+
+    private void Remove(Ticket ticket, TicketState end, MonotonicTime now)
+    {
+        if (ticket.State == TicketState.Waiting)
+        {
+            LeaveQueue(ticket);
+            ticket.Route.Remove(ticket, now);
+        }
+        else if (ticket.State == TicketState.Running)
+        {
+            _running.Remove(ticket.Place);
+            ticket.Route.Remove(ticket, now);
+        }
+
+        ticket.State = end;
+    }
+
+    /// <summary>Call it before the request leaves its route's queues.</summary>
+    private void LeaveQueue(Ticket ticket)
+    {
+        ticket.Place.List?.Remove(ticket.Place);
+        _length--;
+        if (ticket.Route.Waiting == 1)
+        {
+            _turns.Remove(ticket.Route.Turn);
         }
     }
 }

@@ -1,15 +1,13 @@
 namespace ActorPhysics.Client.Overload;
 
-/// <summary>Measures for how long an asynchronous flow, such as an HTTP request, has had a call to the cluster under way. Thread-safe.</summary>
-internal sealed class CallWatch(TimeProvider clock)
+/// <summary>Tells whether an asynchronous flow, such as an HTTP request, uses the cluster. Thread-safe.</summary>
+internal sealed class CallWatch
 {
     private static readonly AsyncLocal<CallWatch?> Flowing = new();
 
-    private readonly Lock _gate = new();
     private int _open;
-    private long _openSince;
-    private TimeSpan? _waited;
-    private Action<string>? _listener;
+    private bool _hasBegun;
+    private Action? _onFirstCall;
 
     public static CallWatch? Current
     {
@@ -17,68 +15,35 @@ internal sealed class CallWatch(TimeProvider clock)
         set => Flowing.Value = value;
     }
 
-    /// <summary>The key of an entity in whose lane one of its transactions has waited; empty if none has.</summary>
-    public string LaneKey { get; set; } = "";
-
-    /// <summary>Whether it has searched or listed entities.</summary>
-    public bool HasQueried { get; set; }
-
-    /// <summary>Whether it has asked for more than reads.</summary>
-    public bool HasCommanded { get; set; }
-
-    /// <summary>Null if the flow has made no call.</summary>
-    public TimeSpan? Waited
+    public Action? OnFirstCall
     {
-        get
+        init => _onFirstCall = value;
+    }
+
+    /// <summary>For work that loads the cluster's machines between its calls too, as a query does.</summary>
+    public static async Task<T> CountAsCallAsync<T>(Func<Task<T>> work)
+    {
+        CallWatch? watch = Current;
+        watch?.BeginCall();
+        try
         {
-            lock (_gate)
-            {
-                return _open > 0 ? _waited.GetValueOrDefault() + clock.GetElapsedTime(_openSince) : _waited;
-            }
+            return await work().ConfigureAwait(false);
+        }
+        finally
+        {
+            watch?.EndCall();
         }
     }
 
-    /// <param name="listener">Gets an empty text at the first call, and the key of each entity whose calls pile up. Null ends that.</param>
-    public void Listen(Action<string>? listener)
-    {
-        lock (_gate)
-        {
-            _listener = listener;
-        }
-    }
-
-    public void OnCrowd(string key)
-    {
-        lock (_gate)
-        {
-            _listener?.Invoke(key);
-        }
-    }
+    /// <summary>Whether a call has been under way since the last time that this was asked.</summary>
+    public bool TakeActivity() => Interlocked.Exchange(ref _hasBegun, false) || Volatile.Read(ref _open) > 0;
 
     public void BeginCall()
     {
-        lock (_gate)
-        {
-            if (_open == 0 && _waited is null)
-            {
-                _listener?.Invoke("");
-            }
-
-            if (_open++ == 0)
-            {
-                _openSince = clock.GetTimestamp();
-            }
-        }
+        Interlocked.Increment(ref _open);
+        Volatile.Write(ref _hasBegun, true);
+        Interlocked.Exchange(ref _onFirstCall, null)?.Invoke();
     }
 
-    public void EndCall()
-    {
-        lock (_gate)
-        {
-            if (--_open == 0)
-            {
-                _waited = _waited.GetValueOrDefault() + clock.GetElapsedTime(_openSince);
-            }
-        }
-    }
+    public void EndCall() => Interlocked.Decrement(ref _open);
 }

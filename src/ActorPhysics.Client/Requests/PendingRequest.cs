@@ -212,7 +212,6 @@ internal sealed class PendingRequest : IValueTaskSource<Reply<ReadOnlyMemory<byt
     public void StartMeasuring(string? parent)
     {
         _watch = IsInternal || IsLongPoll ? null : CallWatch.Current;
-        _watch?.HasCommanded |= Kind is RequestKind.Entity or RequestKind.Command;
         _watch?.BeginCall();
         if (Telemetry.Source.HasListeners() && Kind == RequestKind.Command && CommandKind is CommandKind.User or CommandKind.Execute or CommandKind.Prepare or CommandKind.Finish)
         {

@@ -19,7 +19,8 @@ internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
     public string? Mistake => Queue switch
     {
         { Length: 0 or > MaxNameLength } => $"The name of a queue has 1 to {MaxNameLength} characters.",
-        OwedQueues.Messages => "Messages between entities cannot be paused, because they carry the answers to calls.",
+        OwedQueues.Messages => "The messages of all entities cannot be paused, because they carry the answers to "
+            + "calls. Pause those of one type with --messages-to.",
         _ => null,
     };
 
@@ -36,8 +37,10 @@ internal sealed record SetPaused(string? Queue, bool IsPaused) : OutboxControl
 
     public bool IsInForce(PausedQueues paused) => (Queue, IsPaused) switch
     {
-        (null, true) => paused.ByDefault && paused.Exceptions.All(name => name == ImportMarks.Hold),
+        (null, true) => paused.ByDefault
+            && paused.Exceptions.All(name => name == ImportMarks.Hold || MessagePauses.IsMark(name)),
         (null, false) => !paused.HasPauses,
+        _ when MessagePauses.IsMark(Queue) => paused.Exceptions.Contains(Queue) == IsPaused,
         _ => paused.IsPausedByOperator(Queue) == IsPaused,
     };
 }

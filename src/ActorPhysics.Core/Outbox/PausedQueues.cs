@@ -29,8 +29,9 @@ internal sealed record PausedQueues(bool ByDefault, ImmutableSortedSet<string> E
 
     public bool IsEmpty => !HasPauses && Released is null;
 
-    /// <summary>The exceptions that are queues, and no <see cref="ImportMarks"/>.</summary>
-    public IEnumerable<string> Names => Exceptions.Where(name => !ImportMarks.IsOne(name));
+    /// <summary>The exceptions that are queues, and no marks.</summary>
+    public IEnumerable<string> Names =>
+        Exceptions.Where(name => !ImportMarks.IsOne(name) && !MessagePauses.IsMark(name));
 
     public bool Contains(string queue) => IsPausedByOperator(queue) || AwaitsRelease(queue);
 

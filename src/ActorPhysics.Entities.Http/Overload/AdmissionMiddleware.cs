@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Routing;
 
 namespace ActorPhysics.Entities.Http.Overload;
 
-/// <summary>Passes each request through the gate of its route. A route has one from when it first uses the cluster.</summary>
-internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget, TimeProvider clock)
+/// <summary>Passes the requests of a route through the gate, from when the route first uses the cluster.</summary>
+internal sealed class AdmissionMiddleware(RequestDelegate next, AdmissionGate gate)
 {
     private const int MaxRoutes = 4096;
 
@@ -17,8 +17,10 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
         .. "\"detail\":\"The service is overloaded. The request has not run, and changed nothing.\",\"mayHaveTakenEffect\":false}"u8,
     ];
 
-    private readonly ConcurrentDictionary<object, RouteGates> _routes = [];
-    private readonly Func<string, Visit, AdmissionGate> _newGate = AdmissionGate.FactoryFor(budget, clock);
+    private readonly ConcurrentDictionary<object, GatedRoute> _routes = [];
+
+    /// <summary>Returns the tenant of the running request; null if it has none.</summary>
+    public Func<string?>? FindTenant { get; init; }
 
     /// <summary>Called for each request that is answered with 503.</summary>
     public Action? OnRefused { get; init; }
@@ -28,74 +30,43 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
 
     private async Task AdmitAsync(HttpContext http)
     {
+        Endpoint? endpoint = http.GetEndpoint();
+        bool? isCounted = endpoint?.Metadata.GetMetadata<AdmissionMetadata>()?.IsCounted;
         object key = KeyOf(http);
-        var visit = new Visit(clock);
-        AdmissionGate? gate = null;
-        if (_routes.TryGetValue(key, out RouteGates? route) && route.ServesStreams != true)
+        GatedRoute? route = _routes.GetValueOrDefault(key);
+        if (isCounted == false || route is { ServesStreams: true })
         {
-            HotEntity? hot = await route.FindHotAsync(http.Request).ConfigureAwait(false);
-            gate = hot?.Gate ?? route.Gate;
-            bool mayRun = !http.RequestAborted.IsCancellationRequested && await gate.EnterAsync(visit, http.RequestAborted).ConfigureAwait(false);
-            if (visit.HasQueued)
-            {
-                hot?.CrowdedAt = clock.GetTimestamp();
-            }
+            await next(http).ConfigureAwait(false);
+            return;
+        }
 
-            if (!mayRun)
-            {
-                await RefuseAsync(http).ConfigureAwait(false);
-                return;
-            }
+        var visit = new Visit(route is null ? RouteAdder(key, endpoint) : null);
+        if (route is not null && (http.RequestAborted.IsCancellationRequested
+            || !await gate.EnterAsync(visit, route, CallerOf(http), http.RequestAborted).ConfigureAwait(false)))
+        {
+            await RefuseAsync(http).ConfigureAwait(false);
+            return;
         }
 
         if (route?.ServesStreams is null && !http.Response.HasStarted)
         {
-            http.Response.OnStarting(NoteStreamAsync);
+            NoteKindOfResponse(http, key);
         }
 
-        long began = clock.GetTimestamp();
-        visit.WatchCalls(OnCall);
+        visit.WatchCalls(asksActors: isCounted == true);
         try
         {
             await next(http).ConfigureAwait(false);
         }
         finally
         {
-            visit.StopListening();
-            TimeSpan? took = TimeOf(http, visit, began);
-            gate?.Leave(visit, took, IsAnswered(http));
-            if (took is not null)
-            {
-                OnCall(crowdedKey: took > budget / 4 ? visit.LaneKey : "");
-                route?.ServesStreams = false;
-            }
-        }
-
-        // In a flood no request may end for seconds, so the gates cannot wait for that.
-        void OnCall(string crowdedKey)
-        {
-            route ??= MetadataOf(http) is { IsCounted: false } || IsStream(http) ? null : AddRoute(key, http, visit);
-            if (crowdedKey != "")
-            {
-                route?.OnCrowded(crowdedKey, http.Request);
-            }
-        }
-
-        Task NoteStreamAsync()
-        {
-            route?.ServesStreams ??= IsStream(http) ? true : null;
-            return Task.CompletedTask;
+            gate.Leave(visit);
         }
     }
-
-    private static AdmissionMetadata? MetadataOf(HttpContext http) => http.GetEndpoint()?.Metadata.GetMetadata<AdmissionMetadata>();
 
     /// <summary>Before <c>UseRouting</c> there is no endpoint, and the path's first segment stands in for it.</summary>
     private static object KeyOf(HttpContext http) =>
         http.GetEndpoint() ?? (object)(http.Request.Method, http.Request.Path.Value?.Split('/', 3).ElementAtOrDefault(1));
-
-    private static bool IsAnswered(HttpContext http) => !http.RequestAborted.IsCancellationRequested
-        && http.Response.StatusCode is not (StatusCodes.Status503ServiceUnavailable or StatusCodes.Status504GatewayTimeout);
 
     private static bool IsStream(HttpContext http) => http.Response.StatusCode == StatusCodes.Status101SwitchingProtocols
         || HttpMethods.IsConnect(http.Request.Method)
@@ -117,21 +88,29 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, TimeSpan budget,
         await http.Response.Body.WriteAsync(Refusal, CancellationToken.None).ConfigureAwait(false);
     }
 
-    /// <summary>Null if the request is not counted.</summary>
-    private TimeSpan? TimeOf(HttpContext http, Visit visit, long began) => MetadataOf(http) switch
-    {
-        _ when IsStream(http) => null,
-        null => visit.Waited,
-        { IsCounted: true } when http.Response.StatusCode is < 400 or >= 500 => clock.GetElapsedTime(began),
-        _ => null,
-    };
+    /// <summary>Without a tenant, the URL stands for whom a request is about.</summary>
+    private string CallerOf(HttpContext http) =>
+        FindTenant?.Invoke() ?? http.Request.Path.Value + http.Request.QueryString.Value;
 
-    private RouteGates? AddRoute(object key, HttpContext http, Visit first)
+    private void NoteKindOfResponse(HttpContext http, object key) => http.Response.OnStarting(() =>
     {
-        // A path may hold personal data, so it labels no metric.
-        string name = (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText ?? "";
-        return _routes.Count < MaxRoutes ? _routes.GetOrAdd(key, new RouteGates(_newGate(name, first), clock)) : null;
-    }
+        if (http.Response.StatusCode < StatusCodes.Status400BadRequest)
+        {
+            _routes.GetValueOrDefault(key)?.ServesStreams ??= IsStream(http);
+        }
+
+        return Task.CompletedTask;
+    });
+
+    // In a flood no request may end for seconds, so the route cannot wait for that.
+    private Action RouteAdder(object key, Endpoint? endpoint) => () =>
+    {
+        if (_routes.Count < MaxRoutes)
+        {
+            // A path may hold personal data, so it labels no metric.
+            _routes.TryAdd(key, new GatedRoute((endpoint as RouteEndpoint)?.RoutePattern.RawText ?? ""));
+        }
+    };
 }
 
 /// <summary>Says whether an endpoint passes through admission, whatever calls it makes.</summary>

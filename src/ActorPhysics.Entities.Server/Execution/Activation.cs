@@ -4,6 +4,7 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
+using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.Receipts;
@@ -219,6 +220,12 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
         else if (!answer.IsDone && count == 1 && _calls[0].IsDelivery && LacksRoom(answer))
         {
+            if (batch.Type is { } type && answer.Detail.Contains(OwedQueues.Messages, StringComparison.Ordinal)
+                && Backpressure.Multiplies(batch.Commit))
+            {
+                Runtime.Storms.Note(type.Name, shard.Loop.Now);
+            }
+
             // Its client would run the handler again and again, and hold a slot meanwhile.
             Runtime.Replies.Respond(_calls[0], batch.Postpone(answer.Detail), isRecorded: false);
             _calls.RemoveAt(0);
@@ -504,7 +511,13 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     private bool NeedsHandler(PendingCall call, EntityTables tables, EntityRow row, PausedQueues paused) =>
         !PutBackGate.MustWait(tables, call.Call) && !PutBackGate.IsOutside(tables, call.Call)
         && ReceiptTable.FirstReply(tables, key.Span, row, call.Origin, out _) is null
-        && FindReplyOfPutBack(call, tables, paused) is null;
+        && FindReplyOfPutBack(call, tables, paused) is null && !IsPaused(call, paused);
+
+    /// <summary>An erasure must not wait for an operator.</summary>
+    private bool IsPaused(PendingCall call, PausedQueues paused) =>
+        !paused.Exceptions.IsEmpty && call is { Cause: HandlerCause.Message, Call.Repair: null }
+        && call.Call.Message.Name != StepItems.EraseMessage
+        && Runtime.Types.Find(key.Span) is { } type && paused.Exceptions.Contains(MessagePauses.MarkOf(type.Name));
 
     private static CallReply? FindReplyOfPutBack(PendingCall call, EntityTables tables, PausedQueues paused) =>
         PutBackGate.FindReply(tables, call.Call) ?? ImportHold.FindReply(tables, paused, call.Call);
@@ -527,6 +540,10 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         else if (FindReplyOfPutBack(call, tables, paused) is { } unhandled)
         {
             Runtime.Replies.Respond(call, unhandled, isRecorded: false);
+        }
+        else if (IsPaused(call, paused))
+        {
+            Runtime.Replies.Respond(call, new CallReply { Kind = ReplyKind.NoRoom }, isRecorded: false);
         }
         else if (isCrowded && call.Origin.Sequence > call.Origin.CompletedThrough + 1)
         {

@@ -41,7 +41,6 @@ internal sealed class LocalReadWaiter(EntityCaller caller)
         cancellation.ThrowIfCancellationRequested();
         var deadline = new TimeLimit(caller.Clock, timeout);
         CallWatch? watch = CallWatch.Current;
-        watch?.HasCommanded |= read is LocalRead<CallReply>;
         watch?.BeginCall();
         Interlocked.Increment(ref _open);
         try

@@ -46,6 +46,7 @@ internal sealed class ShardReader(EntityRuntime runtime, HostedGroup group, Repl
     /// <param name="end">Gets null unless the query was answered.</param>
     public void Query(byte[] query, KeyRange? scope, Action<PeerAnswer?> end) => _posted.Add(() =>
     {
+        group.Node.Waits.OnRequest(group.Loop);
         if (group.Node.ClientPressure.CountsReadsOf(requester: 0, group.Loop.Now) && EntityEnvelope.IsLoad(query))
         {
             group.Node.ClientPressure.OnAnswer(TimeSpan.Zero, group.Loop.Now);

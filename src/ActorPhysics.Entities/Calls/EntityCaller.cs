@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using ActorPhysics.Client;
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Requests;
 using ActorPhysics.Client.Spaces;
 using ActorPhysics.Client.Transactions;
@@ -101,7 +102,10 @@ internal sealed class EntityCaller(ActorPhysicsClient client)
         call.WantsCertificate = certificate is not null;
         KeyOwner.Claim(origin);
         ReadPredictor? predictor = Local?.PredictorOf(call);
-        OpenCall open = numbered ?? _open.Add(key, isRead: predictor is { ExpectsRead: true });
+
+        // The caller of an HTTP request can do more with a refusal now than with a timeout later.
+        TimeSpan? patience = CallWatch.Current is null || timeout < TimeSpan.Zero ? null : timeout;
+        OpenCall open = numbered ?? _open.Add(key, isRead: predictor is { ExpectsRead: true }, patience);
         try
         {
             if (numbered is null && open.Turn is { } turn)

@@ -1,3 +1,4 @@
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Machines.Runtime;
 
 namespace ActorPhysics.Entities.Flows;
@@ -20,6 +21,7 @@ internal sealed class HandlerThreads : ISleeper
     private readonly ThreadLimit _limit = new(Environment.ProcessorCount, ThreadLimit.CountRunnableThreads, SystemThreadLimit.Read());
     private readonly HashSet<Worker> _workers = [];
     private readonly Func<string, ThreadStart, bool> _tryStartThread;
+    private readonly WaitProbe _probe;
     private long _ended;
     private long _tick;
     private long _lastQueuedAt;
@@ -35,6 +37,7 @@ internal sealed class HandlerThreads : ISleeper
     public HandlerThreads(Func<string, ThreadStart, bool> tryStartThread)
     {
         _tryStartThread = tryStartThread;
+        _probe = new WaitProbe(WaitMeter.OfProcess, probe => Run(probe.Arrive));
         new Thread(RunMonitor) { IsBackground = true, Name = "entity monitor" }.UnsafeStart();
     }
 
@@ -58,6 +61,9 @@ internal sealed class HandlerThreads : ISleeper
 
         Round.WakeAtEnd(this);
     }
+
+    /// <summary>Call it beside the work of a client, for the signal of overload.</summary>
+    public void MeasureWait() => _probe.Poke();
 
     void ISleeper.Wake()
     {

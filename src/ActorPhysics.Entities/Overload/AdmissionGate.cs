@@ -1,128 +1,103 @@
-using ActorPhysics.Client;
 using ActorPhysics.Client.Overload;
 using ActorPhysics.Core.Time;
 
 namespace ActorPhysics.Entities.Overload;
 
-/// <summary>The shell of an <see cref="AdmissionRule"/>: it tells the time, and wakes the requests that wait. Thread-safe.</summary>
-internal sealed class AdmissionGate
+/// <summary>
+/// The shell of an <see cref="AdmissionRule"/>: it tells the time and the signal, and wakes the requests that wait.
+/// Thread-safe.
+/// </summary>
+/// <param name="signal">Null for that of this process.</param>
+internal sealed class AdmissionGate(TimeSpan budget, TimeProvider clock, Func<TimeSpan>? signal = null)
 {
-    // Of all gates of the service.
-    private readonly Lock _gate;
-    private readonly string _route;
-    private readonly AdmissionRule _rule;
-    private readonly TimeProvider _clock;
-    private readonly long _start;
-    private bool _isTicking;
+    private static readonly WaitProbe Pool = new(
+        WaitMeter.OfProcess,
+        static probe => ThreadPool.UnsafeQueueUserWorkItem(static each => each.Arrive(), probe, preferLocal: false));
 
-    /// <param name="route">Labels the metrics.</param>
-    private AdmissionGate(string route, IRunningLimit limit, Lock gate, TimeProvider clock, long start)
-    {
-        _gate = gate;
-        _route = route;
-        _rule = new AdmissionRule(limit);
-        _clock = clock;
-        _start = start;
-    }
+    private readonly Lock _gate = new();
+    private readonly AdmissionRule _rule = new(budget);
+    private readonly long _start = clock.GetTimestamp();
+    private bool _isTicking;
 
     public static TimeSpan DefaultBudget => AdmissionRule.DefaultBudget;
 
-    private MonotonicTime Now => default(MonotonicTime) + _clock.GetElapsedTime(_start);
-
-    /// <summary>Returns what makes the gates of one service's routes, from the name and the first request of each.</summary>
-    public static Func<string, Visit, AdmissionGate> FactoryFor(TimeSpan budget, TimeProvider clock)
-    {
-        var routes = new AllRoutes(budget);
-        var gate = new Lock();
-        long start = clock.GetTimestamp();
-        return (route, first) => new AdmissionGate(route, new RouteLimit(routes) { OnlyQueries = first.HasOnlyQueried }, gate, clock, start);
-    }
-
-    /// <summary>Returns a gate for the requests of this route that go to one hot entity.</summary>
-    public AdmissionGate SplitOff()
-    {
-        lock (_gate)
-        {
-            _rule.ForgetRunning(Now);
-            return new AdmissionGate(_route, new HotEntityLimit(_rule.Limit.Budget), _gate, _clock, _start);
-        }
-    }
+    private MonotonicTime Now => default(MonotonicTime) + clock.GetElapsedTime(_start);
 
     /// <summary>Returns whether the request may run, in which case <see cref="Leave"/> must follow.</summary>
     /// <param name="left">Cancelled when the caller has left.</param>
-    public ValueTask<bool> EnterAsync(Visit visit, CancellationToken left)
+    public ValueTask<bool> EnterAsync(Visit visit, GatedRoute route, string caller, CancellationToken left)
     {
+        Pool.Poke();
+        Ticket ticket = visit.Ticket = new Ticket(route.Queues, caller, visit.Calls);
         TaskCompletionSource decided;
         lock (_gate)
         {
-            _rule.Arrive(visit.Ticket, Now);
-            if (visit.Ticket.State == TicketState.Running)
+            _rule.Arrive(ticket, Now);
+            if (!_isTicking)
+            {
+                _isTicking = true;
+                using AsyncFlowControl unowned = ExecutionContext.SuppressFlow();
+                _ = TickAsync();
+            }
+
+            if (ticket.State == TicketState.Running)
             {
                 return new(true);
             }
 
             decided = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            visit.Ticket.Decided = () => decided.TrySetResult();
-            if (visit.Ticket.State == TicketState.Refused)
-            {
-                decided.SetResult();
-            }
-            else if (!_isTicking)
-            {
-                _isTicking = true;
-                _ = TickAsync();
-            }
+            ticket.Decided = () => decided.TrySetResult();
+            WakeDecided();
         }
 
-        return WaitAsync(visit, decided.Task, left);
+        return WaitAsync(visit, route, decided.Task, left);
     }
 
-    /// <inheritdoc cref="AdmissionRule.End" path="/param"/>
-    public void Leave(Visit visit, TimeSpan? took, bool isAnswered)
+    public void Leave(Visit visit)
     {
-        lock (_gate)
+        if (visit.Ticket is { } ticket)
         {
-            if (took is not null && _rule.Limit is RouteLimit limit)
+            lock (_gate)
             {
-                limit.OnlyQueries = visit.HasOnlyQueried;
+                _rule.End(ticket, Now);
+                WakeDecided();
             }
-
-            MonotonicTime now = Now;
-            _rule.End(visit.Ticket, now, took, isAnswered);
-            WakeDecided(now);
         }
     }
 
-    private async ValueTask<bool> WaitAsync(Visit visit, Task decided, CancellationToken left)
+    private async ValueTask<bool> WaitAsync(Visit visit, GatedRoute route, Task decided, CancellationToken left)
     {
-        visit.HasQueued = true;
         await decided.WaitAsync(left).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (left.IsCancellationRequested)
         {
-            Leave(visit, took: null, isAnswered: false);
+            Leave(visit);
+            route.Count("left");
+            return false;
         }
 
-        TicketState state = visit.Ticket.State;
-        ClientMetrics.Queued(_route, state switch { TicketState.Running => "admitted", TicketState.Refused => "refused", _ => "left" });
-        return state == TicketState.Running;
+        bool mayRun = visit.Ticket!.State != TicketState.Refused;
+        route.Count(mayRun ? "admitted" : "refused");
+        return mayRun;
     }
 
     private async Task TickAsync()
     {
         for (bool goesOn = true; goesOn;)
         {
-            await Task.Delay(_rule.Tick, _clock).ConfigureAwait(false);
+            await Task.Delay(AdmissionRule.Tick, clock).ConfigureAwait(false);
+            Pool.Poke();
             lock (_gate)
             {
-                WakeDecided(Now);
-                goesOn = _isTicking = _rule.HasWaiting;
+                _rule.Review(Now, signal?.Invoke() ?? WaitMeter.OfProcess.Longest);
+                WakeDecided();
+                goesOn = _isTicking = _rule.HasRequests;
             }
         }
     }
 
-    private void WakeDecided(MonotonicTime now)
+    private void WakeDecided()
     {
-        while (_rule.Decide(now) is { } ticket)
+        while (_rule.TakeDecided() is { } ticket)
         {
             ticket.Decided!();
         }

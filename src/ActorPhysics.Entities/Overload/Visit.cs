@@ -2,31 +2,22 @@ using ActorPhysics.Client.Overload;
 
 namespace ActorPhysics.Entities.Overload;
 
-/// <summary>One request on its way through an <see cref="AdmissionGate"/>, with what its calls have met.</summary>
-internal sealed class Visit(TimeProvider clock)
+/// <summary>One request on its way through an <see cref="AdmissionGate"/>.</summary>
+internal sealed class Visit(Action? onFirstCall)
 {
-    private readonly CallWatch _calls = new(clock);
+    public CallWatch Calls { get; } = new() { OnFirstCall = onFirstCall };
 
-    public Ticket Ticket => field ??= new Ticket();
-
-    public bool HasQueued { get; set; }
-
-    /// <inheritdoc cref="CallWatch.Waited"/>
-    public TimeSpan? Waited => _calls.Waited;
-
-    /// <inheritdoc cref="CallWatch.LaneKey"/>
-    public string LaneKey => _calls.LaneKey;
-
-    public bool HasOnlyQueried => _calls is { HasQueried: true, HasCommanded: false };
+    /// <summary>Null unless it has entered the gate.</summary>
+    public Ticket? Ticket { get; set; }
 
     /// <summary>Watches until the calling async method returns.</summary>
-    /// <inheritdoc cref="CallWatch.Listen" path="/param"/>
-    public void WatchCalls(Action<string> listener)
+    /// <param name="asksActors">Whether it uses the cluster in a way that no client sees.</param>
+    public void WatchCalls(bool asksActors)
     {
-        _calls.Listen(listener);
-        CallWatch.Current = _calls;
+        CallWatch.Current = Calls;
+        if (asksActors)
+        {
+            Calls.BeginCall();
+        }
     }
-
-    /// <summary>A task that the request has left running may still make calls.</summary>
-    public void StopListening() => _calls.Listen(listener: null);
 }

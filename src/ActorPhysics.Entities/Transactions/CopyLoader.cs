@@ -126,7 +126,7 @@ internal sealed class CopyLoader(
         {
             copy.IsAwaited = true;
             Task waited = turn.WaitAsync(Deadline.Remaining, caller.Clock, cancellation);
-            await TransactionLane.WaitAsync(waited, Seat!).ConfigureAwait(false);
+            await TransactionLane.WaitAsync(waited).ConfigureAwait(false);
             cancellation.ThrowIfCancellationRequested();
             if (!turn.IsCompleted)
             {

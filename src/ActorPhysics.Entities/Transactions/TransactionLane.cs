@@ -32,10 +32,9 @@ internal sealed class TransactionLane(EntityCaller caller)
     public HotKeys HotKeys { get; } = new(caller.Clock);
 
     /// <summary>The rounds run outside the caller's flow, so admission has to be told of a wait for them. It does not throw.</summary>
-    public static async Task WaitAsync(Task round, Seat seat)
+    public static async Task WaitAsync(Task round)
     {
         CallWatch? watch = CallWatch.Current;
-        watch?.LaneKey = seat.HotKey.ToStringUtf8();
         watch?.BeginCall();
         await round.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         watch?.EndCall();

@@ -302,7 +302,7 @@ internal sealed class TransactionRunner<T>(
         }
 
         Task waited = seat.Outcome.Task.WaitAsync(_deadline.Remaining, Caller.Clock, cancellation);
-        await TransactionLane.WaitAsync(waited, seat).ConfigureAwait(false);
+        await TransactionLane.WaitAsync(waited).ConfigureAwait(false);
         if (!seat.Outcome.Task.IsCompleted)
         {
             EffectWatch.Note(mayHaveTakenEffect: true);

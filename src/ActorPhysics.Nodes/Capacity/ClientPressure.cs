@@ -16,7 +16,7 @@ internal enum Pressure
 }
 
 /// <summary>
-/// The one signal to which a node's background work yields. Like admission, it goes by how long the quickest calls wait. All loops may use it
+/// What a node's background work yields to. It goes by how long the quickest calls wait. All loops may use it
 /// without a lock, since the next call mends a lost update. See docs/design/overload.md.
 /// </summary>
 internal sealed class ClientPressure

@@ -18,7 +18,7 @@ internal sealed class EvidenceCollector(NodeCore node)
 
     private readonly TlsCredentials? _credentials = CredentialsOf(node);
 
-    public JournalLatency Journal { get; } = new(node.Ports.Time, node.Metrics.FsyncDuration);
+    public JournalLatency Journal { get; } = new(node.Ports.Time, node.Metrics.FsyncDuration, node.Ports.Sensors.Waits);
 
     /// <summary>The certificate that expires first; null without TLS. From any thread.</summary>
     public (string Subject, TimeSpan Left)? Certificate => _credentials is null ? null : FirstToExpire(_credentials.Current);

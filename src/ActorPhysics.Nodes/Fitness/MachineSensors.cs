@@ -1,3 +1,4 @@
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Machines.Stores;
 
@@ -11,6 +12,8 @@ internal sealed class MachineSensors : INodeSensors
     public static MachineSensors OfProcess { get; } = new();
 
     public TimeSpan Paused => _pauses.Value.Total;
+
+    public WaitMeter Waits => WaitMeter.OfProcess;
 
     public bool TryProbeDisk(string? folder, Action ended) => !string.IsNullOrEmpty(folder) && ExtraThread.TryStart("disk probe", () =>
     {

@@ -199,6 +199,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
         var host = new ReplicaHost(journal, snapshots, Node.Ports.Worker, transport, replies, queued ?? (IReplicaObserver)observer, Node.Clock)
         {
             Latency = Node.Evidence.Journal,
+            Waits = Node.Ports.Sensors.Waits,
             Pauses = Node.Pauses,
 
             // The config group finds the stray replicas of spaces.

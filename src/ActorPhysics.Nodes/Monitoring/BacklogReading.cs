@@ -79,7 +79,8 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
         string[] named = [.. Paused.Names.Where(name => name != OwedQueues.Timers || !ImportMarks.OwnTimers(Paused))];
         string?[] notices =
         [
-            Import(), Frozen(), Pauses(named), Releases(destinations), UnreleasedPutBacks(),
+            Import(), Frozen(), Pauses(named), PausedMessages(),
+            Releases(destinations), UnreleasedPutBacks(),
             UnknownDestinations(destinations), Fullness(full),
             .. late.Take(MaxQueuesNamed).Select(Lateness), Erasures(), DeadLetters(), Periods(),
         ];
@@ -134,6 +135,10 @@ internal sealed record BacklogReading(ImmutableArray<QueueStatus> All, PausedQue
         true => $"It is held: its timers, calls and effects are paused{(names is [] ? "" : $", except {Few(names)}")}. "
             + "'actorphysics outbox resume --all' ends the pause.",
     };
+
+    private string? PausedMessages() => MessagePauses.TypesIn(Paused).ToArray() is [_, ..] types
+        ? $"Messages to {Few(types)} are paused. 'actorphysics outbox resume --messages-to TYPE' lets them go on."
+        : null;
 
     private string? Releases(string[] destinations) => FindHeld(destinations) is [_, ..] held
         ? $"Delivery to {Few(held)} is held after a restore or a forced recovery, because the lost history may have "

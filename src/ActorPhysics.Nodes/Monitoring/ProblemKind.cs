@@ -44,6 +44,6 @@ internal enum ProblemKind
     /// <summary>A consumer or a projection of events keeps failing, or hangs.</summary>
     StalledConsumer,
 
-    /// <summary>A handler does not stop, or a partition is too large.</summary>
+    /// <summary>A handler does not stop or multiplies messages, or a partition is too large.</summary>
     Entities,
 }

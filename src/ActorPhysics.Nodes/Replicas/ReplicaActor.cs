@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using ActorPhysics.Actors.Runtime;
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Core;
 using ActorPhysics.Core.Boundaries;
 using ActorPhysics.Core.Certificates;
@@ -52,6 +53,8 @@ internal sealed record ReplicaHost(
 {
     /// <summary>Times each append until it is durable.</summary>
     internal JournalLatency? Latency { get; init; }
+
+    internal WaitMeter? Waits { get; init; }
 
     /// <summary>For a <see cref="MemberSearch"/>; null for none. Called on the replica's loop.</summary>
     internal Func<IEnumerable<NodeId>>? KnownNodes { get; init; }
@@ -113,7 +116,7 @@ internal sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         var ports = new ReplicaPorts(_log, (IReplicaSnapshots?)_checkedSnapshots ?? Snapshots, transport, _timers, host.Replies, host.Observer, host.Clock)
         {
             Capacity = replica.Capacity,
-            ReadBudget = new ReadBudget(this, settings.Loop),
+            ReadBudget = new ReadBudget(this, settings.Loop, host.Waits),
             ResultCheck = replica.ResultCheck,
         };
         _load = host.Transport is ILoadAwareTransport aware ? new ReplicaLoad(aware.Load, replica.Options, ports) : null;

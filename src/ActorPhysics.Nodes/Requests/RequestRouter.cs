@@ -63,6 +63,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
     public void Accept(Requester requester, in ClientRequest request)
     {
         var token = new RequestToken(requester.Id, request.RequestId.Value);
+        node.Waits.OnRequest(node.Loop);
 
         // Requests that wait for a change must leave room for those that make one.
         int maxPending = request.Kind is RequestKind.AwaitChange or RequestKind.FollowProgress ? _maxPending / 2 : _maxPending;
@@ -169,6 +170,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         }
 
         loop.Send(OfferOnLoop, request.Operation);
+        node.Waits.OnRequest(loop);
 
         void OfferOnLoop(ReadOnlySpan<byte> operation)
         {
@@ -209,7 +211,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
         if (!TryDefer(request, bytes, mustWait: false) && Complete(request, bytes) is { } requester)
         {
             node.Metrics.Responded(response.Outcome, response.Code);
-            requester.Respond(response, proof);
+            requester.Respond(response with { WaitMs = node.Waits.InMilliseconds }, proof);
             FlowControl.OnSent(requester, bytes);
         }
     }
@@ -293,6 +295,7 @@ internal sealed class RequestRouter(NodeCore node) : IRequestSink, IRequestRepli
             RequestId = new RequestId(request.Request),
             Outcome = outcome,
             Code = code,
+            WaitMs = node.Waits.InMilliseconds,
             Result = result,
             RetryAfterMs = retryAfterMs,
             LeaderNode = leader.Node,

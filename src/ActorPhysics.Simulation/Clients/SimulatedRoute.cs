@@ -6,9 +6,11 @@ using ActorPhysics.Simulation.World;
 namespace ActorPhysics.Simulation.Clients;
 
 /// <summary>Passes the operations of simulated clients through the shipped <see cref="AdmissionRule"/>, as the requests of one route.</summary>
-internal sealed class SimulatedRoute(EventQueue events)
+/// <param name="signal">Null if nothing ever waits for a node.</param>
+internal sealed class SimulatedRoute(EventQueue events, Func<TimeSpan>? signal = null)
 {
-    private readonly AdmissionRule _rule = new(new RouteLimit(new AllRoutes(AdmissionRule.DefaultBudget)));
+    private readonly AdmissionRule _rule = new(AdmissionRule.DefaultBudget);
+    private readonly RouteQueues _route = new();
     private bool _isTicking;
 
     private MonotonicTime Now => new(events.Now.Microseconds);
@@ -17,11 +19,12 @@ internal sealed class SimulatedRoute(EventQueue events)
     public async Task RunAsync(Func<Task> operation)
     {
         var decided = new TaskCompletionSource();
-        var ticket = new Ticket { Decided = decided.SetResult };
+        var ticket = new Ticket(_route, caller: "", calls: null) { Decided = decided.SetResult };
         _rule.Arrive(ticket, Now);
-        if (ticket.State == TicketState.Waiting)
+        bool waits = ticket.State != TicketState.Running;
+        GoOn();
+        if (waits)
         {
-            Decide();
             await decided.Task.ConfigureAwait(false);
         }
 
@@ -30,37 +33,32 @@ internal sealed class SimulatedRoute(EventQueue events)
             throw new OverloadedException("admission has refused the operation.", AdmissionRule.DefaultBudget);
         }
 
-        bool isAnswered = true;
         try
         {
             await operation().ConfigureAwait(false);
         }
-        catch (RequestException failure) when (failure is RequestTimedOutException or OutcomeUnknownException)
-        {
-            isAnswered = false;
-            throw;
-        }
         finally
         {
-            _rule.End(ticket, Now, Now - ticket.Began, isAnswered);
-            Decide();
+            _rule.End(ticket, Now);
+            GoOn();
         }
     }
 
-    private void Decide()
+    private void GoOn()
     {
-        while (_rule.Decide(Now) is { } ticket)
+        while (_rule.TakeDecided() is { } ticket)
         {
             events.Plan(events.Now, ticket.Decided!);
         }
 
-        if (_rule.HasWaiting && !_isTicking)
+        if (_rule.HasRequests && !_isTicking)
         {
             _isTicking = true;
-            events.Plan(events.Now + _rule.Tick, () =>
+            events.Plan(events.Now + AdmissionRule.Tick, () =>
             {
                 _isTicking = false;
-                Decide();
+                _rule.Review(Now, signal?.Invoke() ?? TimeSpan.Zero);
+                GoOn();
             });
         }
     }

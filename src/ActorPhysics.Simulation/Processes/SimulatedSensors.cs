@@ -1,3 +1,4 @@
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Nodes.Fitness;
 
 namespace ActorPhysics.Simulation.Processes;
@@ -6,6 +7,8 @@ namespace ActorPhysics.Simulation.Processes;
 internal sealed class SimulatedSensors(SimulatedNode node) : INodeSensors
 {
     public TimeSpan Paused => node.PausedInAll;
+
+    public WaitMeter? Waits => null;
 
     public bool TryProbeDisk(string? folder, Action ended)
     {

@@ -28,13 +28,15 @@ internal sealed class Surge(SpaceRun run, SeededRandom random) : IWorldPart
     private static readonly TimeSpan Onset = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan Peak = TimeSpan.FromSeconds(4);
 
-    private readonly SimulatedRoute _route = new(run.Events);
     private readonly Tally _tally = new();
     private WorldTime _busyUntil;
 
     public IEnumerable<KeyValuePair<string, int>> Counts => _tally.Counts;
 
     public (Symptom Symptom, string What)? Unfinished => null;
+
+    private SimulatedRoute Route => field ??=
+        new(run.Events, () => WorldTime.Max(_busyUntil, run.Events.Now) - run.Events.Now);
 
     public void Start()
     {
@@ -98,7 +100,7 @@ internal sealed class Surge(SpaceRun run, SeededRandom random) : IWorldPart
             : EntityRequests.Encode(new EntityRequest { Key = key, Load = true });
         try
         {
-            await _route.RunAsync(() => space.ReadAsync(key.Memory, query).AsTask()).ConfigureAwait(false);
+            await Route.RunAsync(() => space.ReadAsync(key.Memory, query).AsTask()).ConfigureAwait(false);
             phase.Answered += run.Events.Now - asked <= Patience ? 1 : 0;
         }
         catch (RequestException failure)

@@ -55,6 +55,9 @@ public ref struct ClientResponse
 
     internal RefusalCode Code { readonly get; init; }
 
+    /// <summary>How long work that is ready has lately waited in the node's process. 0 if that is short.</summary>
+    internal uint WaitMs { readonly get; init; }
+
     /// <summary>The leader could not decode the command and did not log it. An earlier attempt that got no answer may still take effect.</summary>
     public readonly bool IsUndecodable => Outcome == ResponseOutcome.BadRequest && !Result.IsEmpty;
 
@@ -101,6 +104,7 @@ public ref struct ClientResponse
             sink.Bytes(13, message.Token);
             sink.UInt64(14, message.ProofAgeMs);
             sink.UInt64(15, (ulong)message.Code);
+            sink.UInt64(16, message.WaitMs);
         }
 
         private static void EncodeCoordinate<TSink>(ref TSink sink, int field, in Coordinate coordinate)
@@ -143,6 +147,7 @@ public ref struct ClientResponse
         private ReadOnlySpan<byte> _token;
         private ulong _proofAgeMs;
         private RefusalCode _code;
+        private uint _waitMs;
 
         public void Take(int field, ref ProtoReader reader)
         {
@@ -163,6 +168,7 @@ public ref struct ClientResponse
                 case 13: _token = reader.Bytes(); break;
                 case 14: _proofAgeMs = reader.UInt64(); break;
                 case 15: _code = (RefusalCode)reader.Int32(); break;
+                case 16: _waitMs = reader.UInt32(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -186,6 +192,7 @@ public ref struct ClientResponse
             Token = _token,
             ProofAgeMs = _proofAgeMs,
             Code = _code,
+            WaitMs = _waitMs,
         };
 
         private void TakeLeader(ref ProtoReader parent)

@@ -9,10 +9,31 @@ internal sealed class ModelService
     private const double PatienceMs = 2000;
     private const double CallTimeoutMs = 10_000;
 
+    // A request meets several queues, and the signal is the wait at one.
+    private const double QueuesPerRequest = 6;
+
     private readonly PriorityQueue<Action, (double, int)> _events = new();
-    private readonly AllRoutes _routes = new(AdmissionRule.DefaultBudget);
+    private readonly AdmissionRule _rule = new(AdmissionRule.DefaultBudget);
     private int _planned;
+    private int _callers;
     private double _busyUntil;
+
+    public ModelService()
+    {
+        double signal = 0;
+        for (double time = 0; time < 60_000; time += AdmissionRule.Tick.TotalMilliseconds)
+        {
+            At(time, () =>
+            {
+                signal += 0.1 * ((Math.Max(0, _busyUntil - Now) / QueuesPerRequest) - signal);
+                _rule.Review(Time, TimeSpan.FromMilliseconds(signal + OthersWait));
+                Decide();
+            });
+        }
+    }
+
+    /// <summary>What other programs add to the signal.</summary>
+    public double OthersWait { get; init; }
 
     public double Now { get; private set; }
 
@@ -30,25 +51,12 @@ internal sealed class ModelService
         return _busyUntil - Now + 2;
     }
 
-    public void Stall(double from, double until) => At(from, () => _busyUntil = until);
-
-    public Route AddRoute(Func<double> serve, IRunningLimit? limit = null, bool onlyQueries = false)
-    {
-        var route = new Route(new AdmissionRule(limit ?? new RouteLimit(_routes) { OnlyQueries = onlyQueries }), serve);
-        for (double time = 0; time < 60_000; time += route.Rule.Tick.TotalMilliseconds)
-        {
-            At(time, () => Decide(route));
-        }
-
-        return route;
-    }
-
     /// <summary>Callers who arrive at random whether or not earlier ones were answered, and hang up after two seconds.</summary>
-    public void Offer(Route route, double perSecond, double from, double until)
+    public void Offer(Route route, double perSecond, double from, double until, Func<string>? caller = null)
     {
         for (double time = from; time < until; time -= Math.Log(1 - Random.NextDouble()) * 1000 / perSecond)
         {
-            At(time, () => Ask(route, PatienceMs, then: null));
+            At(time, () => Ask(route, caller?.Invoke() ?? $"{++_callers}", PatienceMs, then: null));
         }
     }
 
@@ -60,7 +68,7 @@ internal sealed class ModelService
             At(from, AskOnce);
         }
 
-        void AskOnce() => Ask(route, double.MaxValue, Now < until ? AskOnce : null);
+        void AskOnce() => Ask(route, $"{++_callers}", double.MaxValue, Now < until ? AskOnce : null);
     }
 
     public void Run()
@@ -74,13 +82,14 @@ internal sealed class ModelService
 
     private void At(double time, Action happen) => _events.Enqueue(happen, (time, _planned++));
 
-    private void Ask(Route route, double patience, Action? then)
+    private void Ask(Route route, string caller, double patience, Action? then)
     {
         double asked = Now;
-        var ticket = new Ticket();
+        CallWatch? calls = route.MakesCalls ? null : new CallWatch();
+        var ticket = new Ticket(route.Queues, caller, calls);
         ticket.Decided = Begin;
-        route.Rule.Arrive(ticket, Time);
-        if (ticket.State != TicketState.Waiting)
+        _rule.Arrive(ticket, Time);
+        if (ticket.State == TicketState.Running)
         {
             Begin();
         }
@@ -89,12 +98,15 @@ internal sealed class ModelService
             At(Now + patience + 0.001, LeaveQueue);
         }
 
+        Decide();
+
         void LeaveQueue()
         {
             if (ticket.State == TicketState.Waiting)
             {
-                route.Results.Add(new Result(asked, patience, patience, IsRefused: false, IsAnswered: false));
-                route.Rule.End(ticket, Time, took: null, isAnswered: false);
+                route.Results.Add(new Result(caller, asked, patience, patience, IsRefused: false, IsAnswered: false));
+                _rule.End(ticket, Time);
+                Decide();
             }
         }
 
@@ -108,26 +120,29 @@ internal sealed class ModelService
             double took = isRefused || left == 0 ? 0 : Math.Min(route.Serve(), CallTimeoutMs);
             At(Now + took, () =>
             {
-                route.Results.Add(new Result(asked, queued, Now - asked, isRefused, IsAnswered: !isRefused && took < left));
-                route.Rule.End(ticket, Time, TimeSpan.FromMilliseconds(took), isAnswered: took < left);
-                Decide(route);
+                route.Results.Add(new Result(caller, asked, queued, Now - asked, isRefused, !isRefused && took < left));
+                _rule.End(ticket, Time);
+                Decide();
                 then?.Invoke();
             });
         }
     }
 
-    private void Decide(Route route)
+    private void Decide()
     {
-        while (route.Rule.Decide(Time) is { } ticket)
+        while (_rule.TakeDecided() is { } ticket)
         {
             ticket.Decided!();
         }
     }
 
-    public sealed record Result(double Asked, double Queued, double Took, bool IsRefused, bool IsAnswered);
+    public sealed record Result(
+        string Caller, double Asked, double Queued, double Took, bool IsRefused, bool IsAnswered);
 
-    public sealed record Route(AdmissionRule Rule, Func<double> Serve)
+    public sealed record Route(Func<double> Serve, bool MakesCalls = true)
     {
+        public RouteQueues Queues { get; } = new();
+
         public List<Result> Results { get; } = [];
 
         public int Refused => Results.Count(each => each.IsRefused);

@@ -29,8 +29,8 @@ public sealed class ApplicationDataTests : IDisposable
         await Task.WhenAll(Enumerable.Range(0, 25).Select(_ => entities.Get<Parcel>("p17").AskAsync(new Label("fragile"))));
         await Assert.ThrowsAsync<RefusedException>(() => entities.Get<Parcel>("p10").AskAsync(new Weigh(0)));
         await Assert.ThrowsAsync<EntityException>(() => entities.Get<Parcel>("p10").AskAsync(new Weigh(-1)));
-        AdmissionRefusals.CountIn(cluster.EntitiesOf(1));
-        AdmissionRefusals.CountIn(cluster.EntitiesOf(2));
+        AdmissionClient.CountRefusal(cluster.EntitiesOf(1));
+        AdmissionClient.CountRefusal(cluster.EntitiesOf(2));
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();

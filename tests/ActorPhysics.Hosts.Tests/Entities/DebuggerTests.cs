@@ -4,6 +4,7 @@ using ActorPhysics.Client.Overload;
 using ActorPhysics.Entities;
 using ActorPhysics.Entities.Crashes;
 using ActorPhysics.Entities.Http.Overload;
+using ActorPhysics.Entities.Overload;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
@@ -112,7 +113,9 @@ public sealed class DebuggerTests : IDisposable
 
     [Fact]
     public Task Admission_does_not_watch_a_request() =>
-        new AdmissionMiddleware(http => Task.Run(() => Assert.Null(CallWatch.Current), http.RequestAborted), Instant, TimeProvider.System)
+        new AdmissionMiddleware(
+            http => Task.Run(() => Assert.Null(CallWatch.Current), http.RequestAborted),
+            new AdmissionGate(Instant, TimeProvider.System))
             .InvokeAsync(new DefaultHttpContext());
 
     private sealed class SkippingClock : TimeProvider

@@ -4,6 +4,7 @@ using System.Text.Json;
 using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Entities.Http.Overload;
+using ActorPhysics.Entities.Overload;
 using ActorPhysics.Http;
 using ActorPhysics.Testing;
 using Microsoft.AspNetCore.Http;
@@ -11,7 +12,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace ActorPhysics.Hosts.Tests.Overload;
 
-/// <summary>The endpoints here run until the test ends them, and the clock stands still unless the test moves it.</summary>
+/// <summary>The endpoints here run until the test ends them. The node is busy, and only the test moves the clock.</summary>
 public sealed class AdmissionMiddlewareTests
 {
     private const int Many = 200;
@@ -19,51 +20,52 @@ public sealed class AdmissionMiddlewareTests
     private static readonly TimeSpan Budget = TimeSpan.FromMilliseconds(500);
 
     private readonly ManualClock _clock = new();
-    private readonly ConcurrentDictionary<HttpContext, (CallWatch Calls, TaskCompletionSource End)> _begun = [];
+    private readonly ConcurrentDictionary<HttpContext, (CallWatch? Calls, TaskCompletionSource End)> _begun = [];
     private readonly AdmissionMiddleware _middleware;
     private Endpoint? _endpoint = new(requestDelegate: null, EndpointMetadataCollection.Empty, "route");
     private int _refusals;
+    private string? _tenant;
+    private bool _keepsCalling;
 
     public AdmissionMiddlewareTests() => _middleware = new(
-        http => _begun.GetOrAdd(http, (CallWatch.Current!, new TaskCompletionSource())).End.Task, Budget, _clock)
+        RunEndpoint,
+        new AdmissionGate(Budget, _clock, signal: () => TimeSpan.FromSeconds(1)))
     {
+        FindTenant = () => _tenant,
         OnRefused = () => Interlocked.Increment(ref _refusals),
     };
 
     [Theory]
     [InlineData("path")]
     [InlineData("query")]
-    [InlineData("body")]
-    public async Task A_hot_entity_is_refused_before_its_endpoint_runs_and_the_others_pass(string place)
+    [InlineData("tenant")]
+    public async Task A_flood_is_refused_before_its_endpoint_runs_and_other_callers_pass(string place)
     {
-        using var caller = new CancellationTokenSource();
-        Heat(place);
-        Request[] early = SendMany("hot", place);
-        Request impatient = Send("hot", place, caller.Token);
-        await PassBudgetAsync();
-        await caller.CancelAsync();
-        await impatient.Ended.WaitAsync(Eventually.Patience, CancellationToken.None);
-        _clock.Advance(TimeSpan.FromMilliseconds(1));
-        SendMany("hot", place);
-        _clock.Advance(Budget * 1.1);
+        UseCluster();
+        Request[] early = SendMany("large", place);
+        while (Volatile.Read(ref _refusals) == 0)
+        {
+            SendMany("large", place);
+            await Eventually.HoldsAsync(() => Task.FromResult(_clock.HasTimerIn(AdmissionRule.Tick)));
+            _clock.Advance(AdmissionRule.Tick);
+        }
+
         await early[^1].Ended.WaitAsync(Eventually.Patience, CancellationToken.None);
-        SendMany("hot", place);
-        Request other = Send("hotel", place, CancellationToken.None);
+        Request large = Send("large", place, CancellationToken.None);
+        Request small = Send("small", place, CancellationToken.None);
 
         HttpResponse refusal = early[^1].Http.Response;
         Assert.False(HasBegun(early[^1]));
-        Assert.NotEqual(0, Volatile.Read(ref _refusals));
         Assert.Equal("503 1 application/problem+json", $"{refusal.StatusCode} {refusal.Headers.RetryAfter} {refusal.ContentType}");
         Assert.False(JsonElement.Parse(((MemoryStream)refusal.Body).ToArray()).GetProperty("mayHaveTakenEffect").GetBoolean());
-        Assert.True(HasBegun(other));
-        Assert.Equal(place == "body" ? "hotel" : "", (await other.Http.Request.ReadFromJsonAsync<string[]>(CancellationToken.None))![0]);
+        Assert.Equal((false, true), (HasBegun(large), HasBegun(small)));
     }
 
     [Fact]
     public async Task A_request_whose_caller_has_left_is_not_begun()
     {
         using var caller = new CancellationTokenSource();
-        Heat("path");
+        UseCluster();
         SendMany("hot");
         Request waiting = Send("hot", left: caller.Token);
         await caller.CancelAsync();
@@ -88,7 +90,7 @@ public sealed class AdmissionMiddlewareTests
         Request first = Send("any");
         if (route.StartsWith("calls", StringComparison.Ordinal))
         {
-            _begun[first.Http].Calls.BeginCall();
+            _begun[first.Http].Calls?.BeginCall();
         }
 
         if (route == "calls in a stream")
@@ -97,7 +99,7 @@ public sealed class AdmissionMiddlewareTests
             await ((Response)first.Http.Features.GetRequiredFeature<IHttpResponseFeature>()).Start!();
         }
 
-        Assert.Equal(isLimited && route != "marked", !SendMany("any").All(HasBegun));
+        Assert.Equal(isLimited, !SendMany("any").All(HasBegun));
         await EndAsync(first);
         Assert.Equal(isLimited, !SendMany("any").All(HasBegun));
     }
@@ -109,20 +111,29 @@ public sealed class AdmissionMiddlewareTests
     public void A_budget_out_of_range_is_refused(int milliseconds) => Assert.Throws<ArgumentOutOfRangeException>(
         "WaitBudget", () => new EntityHttpOptions { WaitBudget = TimeSpan.FromMilliseconds(milliseconds) });
 
+    private Task RunEndpoint(HttpContext http)
+    {
+        (CallWatch? calls, TaskCompletionSource end) = _begun.GetOrAdd(http, (CallWatch.Current, new()));
+        if (_keepsCalling)
+        {
+            calls!.BeginCall();
+        }
+
+        return end.Task;
+    }
+
     private bool HasBegun(Request request) => _begun.ContainsKey(request.Http);
 
-    private void Heat(string place) => _begun[Send("hot", place).Http].Calls.OnCrowd("wallet/hot");
+    private void UseCluster()
+    {
+        _keepsCalling = true;
+        Send("first");
+    }
 
     private Task EndAsync(Request request)
     {
         _begun[request.Http].End.SetResult();
         return request.Ended;
-    }
-
-    private Task PassBudgetAsync()
-    {
-        _clock.Advance(Budget * 1.1);
-        return Eventually.HoldsAsync(() => Task.FromResult(_clock.HasTimerIn(Budget / 10)));
     }
 
     private Request[] SendMany(string id, string place = "path") => [.. Enumerable.Range(0, Many).Select(_ => Send(id, place))];
@@ -132,10 +143,9 @@ public sealed class AdmissionMiddlewareTests
         var http = new DefaultHttpContext { RequestAborted = left };
         http.SetEndpoint(_endpoint);
         http.Features.Set<IHttpResponseFeature>(new Response());
-        http.Request.RouteValues["id"] = place == "path" ? id : null;
+        _tenant = place == "tenant" ? id : null;
+        http.Request.Path = place == "path" ? $"/orders/{id}" : "/orders";
         http.Request.QueryString = place == "query" ? QueryString.Create("account", id) : default;
-        http.Request.ContentType = "application/json";
-        http.Request.Body = new MemoryStream(Encoding.UTF8.GetBytes($"[\"{(place == "body" ? id : "")}\"]"));
         http.Response.Body = new MemoryStream();
         return new Request(http, _middleware.InvokeAsync(http));
     }

@@ -1,10 +1,13 @@
 using ActorPhysics.Client;
 using ActorPhysics.Client.Overload;
+using ActorPhysics.Client.Tests.Fakes;
 using ActorPhysics.Entities;
+using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Server.Import;
 using ActorPhysics.Hosts.Tests.Entities;
 using ActorPhysics.Testing;
 using ActorPhysics.Wire.Protos.Entities;
+using Google.Protobuf;
 
 namespace ActorPhysics.Hosts.Tests.Overload;
 
@@ -13,36 +16,65 @@ public sealed class CallLoadTests
 {
     [Theory]
     [BothHosts]
-    public async Task Admission_sees_calls_reads_transactions_and_crowds(Host host)
+    public async Task Admission_sees_calls_reads_and_transactions_and_no_wait_for_a_change(Host host)
     {
-        await using HostCluster cluster =
-            EntityCluster.New(host, (_, machines) => machines.AddEntity<Wallet>("wallet").AddEntity<Scripted>("scripted"), nodes: 1);
-        await cluster.StartAsync();
+        await using HostCluster cluster = await EntityCluster.New(host, nodes: 1).StartAsync();
         EntityClient entities = cluster.EntitiesOf(1).WithTimeout(Eventually.Patience);
-        Task AddAsync() => entities.Get<Wallet>("a").AskAsync(new Add(1));
+        EntityStates<WalletState> wallets = entities.States<WalletState>("wallet");
 
         CallWatch[] watches =
         [
-            await WatchAsync(AddAsync),
-            await WatchAsync(() => entities.States<WalletState>("wallet").ListAsync()),
-            await WatchAsync(() => entities.TransactAsync(transaction => transaction.Get<Wallet>("a").AskAsync(new Add(1)))),
+            await WatchAsync(() => entities.Get<Wallet>("a").AskAsync(new Add(1))),
+            await WatchAsync(() => wallets.ListAsync()),
+            await WatchAsync(() => entities.TransactAsync(each => each.Get<Wallet>("a").AskAsync(new Add(1)))),
         ];
+        Assert.All(watches, watch => Assert.True(watch.TakeActivity()));
 
-        Assert.All(watches, watch => Assert.True(watch is { Waited: not null, LaneKey: "" }));
-        Assert.Equal([(false, true), (true, false), (false, true)], watches.Select(watch => (watch.HasQueried, watch.HasCommanded)));
-
-        var gate = new TaskCompletionSource();
-        HashSet<string> heard = [];
-        List<Task> calls = [];
-        await WatchAsync(() => Eventually.HoldsAsync(() =>
+        Task poll = Task.CompletedTask;
+        CallWatch waiting = await WatchAsync(() =>
         {
-            CallWatch.Current!.Listen(key => heard.Add(key));
-            calls.Add(entities.Get<Scripted>("slow").AskAsync(Scripted.Async(_ => gate.Task)));
-            return Task.FromResult(heard.Count > 1);
-        }));
-        gate.SetResult();
-        await Task.WhenAll(calls);
-        Assert.Equal(["", "scripted/slow"], heard.Order(StringComparer.Ordinal));
+            poll = wallets.WaitUntilAsync("a", wallet => wallet.Cents > 2);
+            return Eventually.HoldsAsync(() => Task.FromResult(CallWatch.Current!.TakeActivity()));
+        });
+        await Eventually.HoldsAsync(() => Task.FromResult(!waiting.TakeActivity()));
+        await entities.Get<Wallet>("a").AskAsync(new Add(1));
+        await poll;
+    }
+
+    [Fact]
+    public void A_call_that_its_entity_would_not_answer_in_time_is_refused_unsent()
+    {
+        var clock = new ManualClock();
+        var calls = new OpenCalls(clock);
+        ByteString key = ByteString.CopyFromUtf8("wallet/hot");
+        TimeSpan timeout = TimeSpan.FromSeconds(10);
+        OpenCall[] open = [.. Enumerable.Range(0, 100).Select(_ => calls.Add(key, isRead: false, timeout))];
+        clock.Advance(TimeSpan.FromSeconds(2));
+
+        // An entity that has answered nothing may be in a failover.
+        calls.Add(key, isRead: false, timeout);
+        Array.ForEach(open[..10], call => calls.Remove(key, call));
+
+        Assert.Throws<OverloadedException>(() => calls.Add(key, isRead: false, timeout));
+        calls.Add(key, isRead: false, timeout: null);
+        Array.ForEach(open[10..40], call => calls.Remove(key, call));
+        calls.Add(key, isRead: false, timeout);
+    }
+
+    [Theory]
+    [BothHosts]
+    public async Task A_node_tells_its_wait_in_its_replies(Host host)
+    {
+        await using HostCluster cluster = await EntityCluster.New(host, nodes: 1).StartAsync();
+        await using ActorPhysicsClient client = await cluster.ConnectAsync(1);
+        TimeSpan wait = TimeSpan.FromMilliseconds(12);
+
+        await Eventually.HoldsAsync(async () =>
+        {
+            WaitMeter.OfProcess.Note(wait);
+            await EntityClient.Remote(client).Get("wallet", "a").AskAsync(new Add(1));
+            return WaitMeter.OfProcess.Heard > wait / 2;
+        });
     }
 
     [Fact]
@@ -93,7 +125,7 @@ public sealed class CallLoadTests
 
     private static async Task<CallWatch> WatchAsync(Func<Task> work)
     {
-        var watch = new CallWatch(TimeProvider.System);
+        var watch = new CallWatch();
         CallWatch.Current = watch;
         await work();
         return watch;

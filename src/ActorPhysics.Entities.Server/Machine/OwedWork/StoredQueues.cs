@@ -1,4 +1,5 @@
 using ActorPhysics.Actors.StateMachines;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine.Limits;
 using ActorPhysics.Entities.Server.Machine.Rewinds;
@@ -27,7 +28,9 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
         List<string>? full = null;
         for (int i = 0; i < queues.Count; i++)
         {
-            if (queues[i].Pending >= capacity.MaxBacklogOf(queues[i].Name))
+            // A storm is slowed down at half the limit, so that it leaves room for other senders.
+            int share = queues[i].Name == OwedQueues.Messages ? 2 : 1;
+            if (queues[i].Pending * share >= capacity.MaxBacklogOf(queues[i].Name))
             {
                 (full ??= []).Add(queues[i].Name);
             }
@@ -36,10 +39,22 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
         return full;
     }
 
-    public string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues, INodeCapacity capacity) =>
-        EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request) && request.Commit is { } commit
-            ? Backpressure.FullQueueOf(commit, send => queues.Contains(SendLabels.QueueOf(send)) && !HasRoomUnderKey(send, capacity))
-            : null;
+    public string? FirstAddedTo(ReadOnlySpan<byte> command, List<string> queues, INodeCapacity capacity)
+    {
+        if (!EntityRequests.TryRead(command, isQuery: false, out EntityRequest? request)
+            || request.Commit is not { } commit)
+        {
+            return null;
+        }
+
+        return queues.Contains(OwedQueues.Messages) && Backpressure.IsStorm(machine.Tables, request.Key.Span, commit)
+            ? OwedQueues.Messages
+            : Backpressure.FullQueueOf(commit, LacksRoom);
+
+        bool LacksRoom(Send send) => SendLabels.QueueOf(send) is var queue && queues.Contains(queue)
+            && machine.Tables.Queues.Find(queue)!.Pending >= capacity.MaxBacklogOf(queue)
+            && !HasRoomUnderKey(send, capacity);
+    }
 
     public void Settle(in ApplyContext context, Settlements settlements) => SettleCommand.Apply(machine.Tables, context, settlements);
 

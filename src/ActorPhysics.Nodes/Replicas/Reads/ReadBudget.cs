@@ -1,3 +1,4 @@
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Core.Space;
 using ActorPhysics.Machines.Runtime;
 
@@ -7,7 +8,7 @@ namespace ActorPhysics.Nodes.Replicas.Reads;
 /// How long a replica may evaluate reads before it lets its loop send heartbeats and serve others. Scans have a budget of their own, so that reads
 /// of single keys do not wait behind them. See docs/design/overload.md.
 /// </summary>
-internal sealed class ReadBudget(ReplicaActor replica, IEventLoop loop) : ILoopWork
+internal sealed class ReadBudget(ReplicaActor replica, IEventLoop loop, WaitMeter? waits) : ILoopWork
 {
     private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(4);
 
@@ -28,6 +29,9 @@ internal sealed class ReadBudget(ReplicaActor replica, IEventLoop loop) : ILoopW
             loop.PostAfterOutput(this);
         }
     }
+
+    /// <summary>A read has waited so long for a slice.</summary>
+    public void NoteWait(TimeSpan wait) => waits?.Note(wait);
 
     /// <summary>Begins a new slice, if the loop has had its turn since the last one ran out.</summary>
     public bool TryRenew()

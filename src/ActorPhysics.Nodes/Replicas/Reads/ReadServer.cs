@@ -95,6 +95,7 @@ internal sealed class ReadServer(ReplicaEngine engine, RequestIntake intake, Rep
 
         while (queue.TryPeek(out Waiting? next) && !MustWait(next.Read))
         {
+            ports.ReadBudget?.NoteWait(MaxWait - (next.Deadline - now));
             Answer(queue.Dequeue().Read, next.Serve, next.Proof);
         }
     }
