@@ -48,7 +48,7 @@ internal static partial class Problems
         bool isKeyReused = failure is EntityException { Failure: EntityFailure.KeyReused };
         bool mayHaveTakenEffect = failure.MayHaveTakenEffect || afterEffects || isKeyReused;
         (int status, string detail) = ProblemOf(failure, mayHaveTakenEffect);
-        if (status >= StatusCodes.Status500InternalServerError)
+        if (status >= StatusCodes.Status500InternalServerError && failure is not OverloadedException)
         {
             ILoggerFactory loggers = http.RequestServices.GetRequiredService<ILoggerFactory>();
             RequestFailed(loggers.CreateLogger("ActorPhysics.Http"), failure, http.Request.Path);

@@ -1,5 +1,9 @@
 using System.Collections.Concurrent;
+using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Server.Execution;
+using ActorPhysics.Entities.Server.Machine.OwedWork;
+using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 
 namespace ActorPhysics.Entities.Server;
@@ -7,17 +11,30 @@ namespace ActorPhysics.Entities.Server;
 /// <summary>The types whose handlers lately had to wait, because they multiply messages. Thread-safe.</summary>
 internal sealed class Storms
 {
-    // Longer than a message is postponed.
-    private static readonly TimeSpan Memory = TimeSpan.FromSeconds(30);
+    // The usual pause grows to ten seconds, with which a large fan-out in a cycle would all but stop.
+    private const uint PauseMs = 100;
+
+    private static readonly TimeSpan Memory = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, MonotonicTime> _heldAt = new(StringComparer.Ordinal);
 
-    public void Note(string type, MonotonicTime now) => _heldAt[type] = now;
+    /// <summary>Returns the reply to a message that has found no room. That of a storm comes again soon.</summary>
+    public CallReply Review(Batch batch, CallReply postponed, MonotonicTime now)
+    {
+        if (batch.Type is { } type && postponed.Reason.Contains(OwedQueues.Messages, StringComparison.Ordinal)
+            && Backpressure.Multiplies(batch.Commit))
+        {
+            _heldAt[type.Name] = now;
+            postponed.RetryAfterMs = PauseMs;
+        }
+
+        return postponed;
+    }
 
     public IEnumerable<NodeProblem> FindProblems(MonotonicTime now) =>
         from type in _heldAt.Where(each => now - each.Value < Memory).Select(each => each.Key)
             .Order(StringComparer.Ordinal)
-        let text = $"Entities of '{type}' multiply messages faster than they are handled, and are slowed down. "
-            + $"'actorphysics outbox pause --messages-to {type}' stops them."
+        let text = $"Entities of '{type}' have multiplied messages faster than those were handled, and are slowed "
+            + $"down. If that goes on, 'actorphysics outbox pause --messages-to {type}' stops them."
         select new NodeProblem(text, BlocksReadiness: false) { OfEntities = text };
 }

@@ -5,6 +5,7 @@ using ActorPhysics.Client.Outbox;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Core.Upgrade;
+using ActorPhysics.Entities;
 using ActorPhysics.Nodes;
 using ActorPhysics.Wire.Outbox;
 
@@ -18,7 +19,7 @@ internal static class PauseCommands
     private const string NoChoice = "give exactly one of a destination, --timers, --messages-to and --all";
 
     public static Command CreatePause(OutboxScope scope) =>
-        Create(scope, "pause", "Pause a destination, the timers, or all queues. Example: actorphysics outbox pause cards", isPause: true);
+        Create(scope, "pause", "Pause a destination, the timers or messages. Example: actorphysics outbox pause cards", isPause: true);
 
     public static Command CreateResume(OutboxScope scope) =>
         Create(scope, "resume", "End a pause. Example: actorphysics outbox resume --all", isPause: false);
@@ -48,6 +49,13 @@ internal static class PauseCommands
             }
 
             await using ActorPhysicsClient client = await scope.Access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
+            if (isPause && parsed.GetValue(messagesTo) is { } paused)
+            {
+                // With a misspelt type, the operator would take a storm for stopped.
+                EntityClient entities = EntityClient.Remote(client);
+                await entities.RequireKnownAsync(entities.Types.Require(paused), cancellation).ConfigureAwait(false);
+            }
+
             return await RunAsync(scope, client, parsed, control, cancellation).ConfigureAwait(false);
         });
         return command;

@@ -9,13 +9,15 @@ internal sealed class RouteQueues
     private const int MostOfOwn = 64;
     private const int FewCallers = 4;
 
-    private static readonly TimeSpan Memory = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Memory = TimeSpan.FromMilliseconds(500);
 
     private readonly Dictionary<string, Caller> _callers = new(StringComparer.Ordinal);
     private readonly LinkedList<Caller> _turns = [];
     private readonly LinkedList<Ticket> _running = [];
     private int _runningCallers;
-    private (TimeSpan Took, MonotonicTime Ended) _slowest;
+
+    // How many requests have lately ended. Each fades with its age.
+    private (double Count, MonotonicTime At) _ended;
 
     // At least as long as any queue that has grown since.
     private Caller? _longest;
@@ -36,7 +38,7 @@ internal sealed class RouteQueues
     /// </summary>
     public bool HasOwnRoom(Ticket ticket, MonotonicTime now, TimeSpan budget) =>
         _running.First is not { Value.Began: var oldest }
-        || _running.Count < OwnPlaces(Math.Max((now - oldest) / budget, SlowestAt(now) / budget))
+        || _running.Count < OwnPlaces(now, (now - oldest) / budget)
         || (_runningCallers < FewCallers && _callers.GetValueOrDefault(ticket.Caller) is null or { Running: 0 });
 
     public void Enqueue(Ticket ticket)
@@ -80,10 +82,7 @@ internal sealed class RouteQueues
         if (ticket.State == TicketState.Running)
         {
             _running.Remove(ticket.PlaceInRoute);
-
-            // The time after its last call was no load.
-            TimeSpan took = ticket.Since - ticket.Began;
-            _slowest = took > SlowestAt(now) ? (took, now) : _slowest;
+            _ended = (EndedAt(now) + 1, now);
             _runningCallers -= --caller.Running == 0 ? 1 : 0;
         }
         else
@@ -102,11 +101,12 @@ internal sealed class RouteQueues
         (_callers[waiting.Caller] is var own && _longest!.Waiting.Count > own.Waiting.Count ? _longest : own)
         .Waiting.First!.Value;
 
-    /// <summary>Quick requests are cheap, and many of them share a commit. A slow one may be costly.</summary>
-    /// <param name="age">Of the slowest request that runs or has lately ended, in budgets.</param>
-    private static double OwnPlaces(double age) => Math.Min(MostOfOwn, 4 / (age * age));
+    /// <summary>Requests that end in numbers are cheap, and share their commits. A slow one may be costly.</summary>
+    /// <param name="age">Of the oldest running request, in budgets.</param>
+    private double OwnPlaces(MonotonicTime now, double age) =>
+        Math.Min(Math.Min(MostOfOwn, EndedAt(now)), 4 / (age * age));
 
-    private TimeSpan SlowestAt(MonotonicTime now) => _slowest.Took * Math.Exp(-((now - _slowest.Ended) / Memory));
+    private double EndedAt(MonotonicTime now) => _ended.Count * Math.Exp(-((now - _ended.At) / Memory));
 
     private Caller CallerOf(Ticket ticket) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_callers, ticket.Caller, out _) ??= new Caller();

@@ -6,29 +6,50 @@ internal sealed class WaitProbe(WaitMeter meter, Action<WaitProbe> enqueue)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(10);
 
+    private readonly Lock _gate = new();
     private bool _isUnderWay;
     private TimeSpan _sentAt;
     private TimeSpan _arrivedAt;
     private TimeSpan _mean;
 
+    /// <summary>A probe behind a long queue counts while it waits, or the signal would come seconds late.</summary>
     public void Poke()
     {
         TimeSpan now = WaitMeter.Now;
-        if (now - _sentAt >= Period && !Interlocked.Exchange(ref _isUnderWay, true))
+        lock (_gate)
         {
-            _sentAt = now;
-            enqueue(this);
+            if (now - _sentAt < Period)
+            {
+                return;
+            }
+
+            if (_isUnderWay)
+            {
+                meter.Note(MeanAt(now));
+                return;
+            }
+
+            (_isUnderWay, _sentAt) = (true, now);
+        }
+
+        enqueue(this);
+    }
+
+    public void Arrive()
+    {
+        lock (_gate)
+        {
+            TimeSpan now = WaitMeter.Now;
+            (_mean, _arrivedAt, _isUnderWay) = (MeanAt(now), now, false);
+            meter.Note(_mean);
         }
     }
 
     /// <summary>A wait counts for as long as it has lasted, so one garbage collection weighs little.</summary>
-    public void Arrive()
+    private TimeSpan MeanAt(TimeSpan now)
     {
-        TimeSpan now = WaitMeter.Now, wait = now - _sentAt;
+        TimeSpan wait = now - _sentAt;
         double weight = 1 - Math.Exp(-(wait > Period ? wait : Period) / WaitMeter.Memory);
-        _mean = (_mean * Math.Exp((_arrivedAt - now) / WaitMeter.Memory)) + (wait * weight);
-        _arrivedAt = now;
-        meter.Note(_mean);
-        Volatile.Write(ref _isUnderWay, false);
+        return (_mean * Math.Exp((_arrivedAt - now) / WaitMeter.Memory)) + (wait * weight);
     }
 }

@@ -77,6 +77,10 @@ internal sealed record CallerIdentity(string Text, bool IsFromApplication)
 
     private static byte[] Hash(string[] parts) => SHA256.HashData(Encoding.UTF8.GetBytes(Join(parts)));
 
+    /// <summary>Null unless the user has signed in with a claim that names a tenant.</summary>
+    public static string? TenantOf(ClaimsPrincipal user) =>
+        user.Identity is { IsAuthenticated: true } ? user.FindFirst(static claim => Is(claim, Tenants))?.Value : null;
+
     private static string TextOf(ClaimsPrincipal user)
     {
         Claim[] naming = [.. user.Identities.SelectMany(NamingClaimsOf)];

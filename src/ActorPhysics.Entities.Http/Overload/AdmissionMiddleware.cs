@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorPhysics.Entities.Http.Idempotency;
 using ActorPhysics.Entities.Overload;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -90,7 +91,8 @@ internal sealed class AdmissionMiddleware(RequestDelegate next, AdmissionGate ga
 
     /// <summary>Without a tenant, the URL stands for whom a request is about.</summary>
     private string CallerOf(HttpContext http) =>
-        FindTenant?.Invoke() ?? http.Request.Path.Value + http.Request.QueryString.Value;
+        FindTenant?.Invoke() ?? CallerIdentity.TenantOf(http.User)
+        ?? http.Request.Path.Value + http.Request.QueryString.Value;
 
     private void NoteKindOfResponse(HttpContext http, object key) => http.Response.OnStarting(() =>
     {

@@ -4,7 +4,6 @@ using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
-using ActorPhysics.Entities.Processes;
 using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Entities.Server.Machine.OwedWork;
 using ActorPhysics.Entities.Server.Machine.Receipts;
@@ -220,14 +219,9 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         }
         else if (!answer.IsDone && count == 1 && _calls[0].IsDelivery && LacksRoom(answer))
         {
-            if (batch.Type is { } type && answer.Detail.Contains(OwedQueues.Messages, StringComparison.Ordinal)
-                && Backpressure.Multiplies(batch.Commit))
-            {
-                Runtime.Storms.Note(type.Name, shard.Loop.Now);
-            }
-
             // Its client would run the handler again and again, and hold a slot meanwhile.
-            Runtime.Replies.Respond(_calls[0], batch.Postpone(answer.Detail), isRecorded: false);
+            CallReply later = Runtime.Storms.Review(batch, batch.Postpone(answer.Detail), shard.Loop.Now);
+            Runtime.Replies.Respond(_calls[0], later, isRecorded: false);
             _calls.RemoveAt(0);
         }
         else if (!answer.IsDone)

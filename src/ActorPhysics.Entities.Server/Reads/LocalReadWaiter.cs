@@ -4,7 +4,6 @@ using ActorPhysics.Client.Overload;
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Nodes.Replicas.Ports;
-using ActorPhysics.Wire.Protos.Entities;
 using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 

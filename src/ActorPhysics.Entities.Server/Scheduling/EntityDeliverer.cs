@@ -116,7 +116,9 @@ internal sealed class EntityDeliverer(EntityCaller caller, EntityTypes types)
                 var fenced = new Settlement { Kind = SettlementKind.Retry, Fence = reply.Fence };
                 return AttemptResult.Postponed() with { Settlement = fenced, GoesOnAtOnce = true };
             case ReplyKind.NoRoom:
-                return SentAt(AttemptResult.Postponed(), Math.Min(reply.Time, attempt.BeganAt.UnixMilliseconds));
+                var pause = TimeSpan.FromMilliseconds(reply.RetryAfterMs);
+                AttemptResult later = AttemptResult.Postponed() with { RetryAfter = pause };
+                return SentAt(later, Math.Min(reply.Time, attempt.BeganAt.UnixMilliseconds));
             case ReplyKind.TooEarly when item.Call.NotBefore - reply.Time > 2 * ClockSkew.MaxMs:
                 return AttemptResult.Postponed(SettlementKind.Early);
             case ReplyKind.TooEarly:

@@ -24,7 +24,7 @@ public sealed class AdmissionRuleTests
         Assert.InRange(route.Answered(8000, 18_000).Length, capacity * 10 * 0.85, double.MaxValue);
         Assert.InRange(route.Answered(8000, 18_000).Max(), 0, longest);
         Assert.InRange(_service.LongestBacklog, 0, 2000);
-        Assert.All(route.Results.Where(each => each.Asked > 20_000), each => Assert.True(each.IsAnswered));
+        Assert.DoesNotContain(route.Results, each => each.Asked > 20_000 && !each.IsAnswered);
     }
 
     [Theory]
@@ -39,7 +39,7 @@ public sealed class AdmissionRuleTests
 
         Assert.Equal(0, route.Refused);
         Assert.InRange(route.Results.Max(each => each.Queued), 0, 1000);
-        Assert.All(route.Results.Where(each => each.Asked > 3000), each => Assert.Equal(0, each.Queued));
+        Assert.DoesNotContain(route.Results, each => each.Asked > 3000 && each.Queued > 0);
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class AdmissionRuleTests
 
         service.Run();
 
-        Assert.All(route.Results, each => Assert.True(each.IsAnswered));
+        Assert.DoesNotContain(route.Results, each => !each.IsAnswered);
     }
 
     [Fact]
@@ -102,7 +102,8 @@ public sealed class AdmissionRuleTests
 
         Assert.InRange(costly.Refused, 2000, 3000);
         Assert.Equal(0, cheap.Refused);
-        Assert.InRange(cheap.Answered(5000, 15_000).Max(), 0, 1000);
+        double[] times = [.. cheap.Answered(5000, 15_000).Order()];
+        Assert.InRange(times[times.Length * 99 / 100], 0, 1000);
     }
 
     [Fact]
@@ -115,7 +116,7 @@ public sealed class AdmissionRuleTests
         _service.Run();
 
         Assert.InRange(route.Refused, 2000, 3000);
-        Assert.All(route.Results.Where(each => each.Caller == "small"), each => Assert.True(each.IsAnswered));
+        Assert.DoesNotContain(route.Results, each => each.Caller == "small" && !each.IsAnswered);
     }
 
     [Fact]

@@ -162,6 +162,7 @@ public sealed class FairnessTests
     {
         _shard.Policy = new OutboxPolicy { MostBacklog = 2 };
         _shard.Commit("order/a", Sending(Call("cards"), Call("cards"), Call("mail"), Message("order/b"), Message("order/b")));
+        _shard.Commit("order/b", Sending(Enumerable.Repeat(Message("order/a"), 64)));
         Outcome outcome = Sending(queue == OwedQueues.Messages ? Message("order/c") : Call(queue));
         outcome.Origin = cause switch
         {
@@ -172,6 +173,25 @@ public sealed class FairnessTests
         byte[] command = _shard.RequestOf("order/b", outcome).ToByteArray();
 
         Assert.Equal(expected, _shard.State.Queues.FullQueueOf(new CommandView { Kind = CommandKind.User, Payload = command }, _shard));
+    }
+
+    [Theory]
+    [InlineData("order/new", "$entity")]
+    [InlineData("invoice/new", null)]
+    public void A_queue_that_one_type_has_filled_with_messages_has_room_for_another(string sender, string? expected)
+    {
+        _shard.Policy = new OutboxPolicy { MostBacklog = 20 };
+        foreach (int order in Enumerable.Range(0, 20))
+        {
+            _shard.Commit($"order/{order}", Sending(Message("order/b")));
+        }
+
+        Outcome outcome = Sending(Message("order/c"));
+        outcome.Origin = new Origin { Caller = 1, Sequence = 1 };
+        byte[] payload = _shard.RequestOf(sender, outcome).ToByteArray();
+
+        var command = new CommandView { Kind = CommandKind.User, Payload = payload };
+        Assert.Equal(expected, _shard.State.Queues.FullQueueOf(command, _shard));
     }
 
     [Theory]

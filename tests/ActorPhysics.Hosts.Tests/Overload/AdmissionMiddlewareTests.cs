@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using System.Text;
+using System.Security.Claims;
 using System.Text.Json;
 using ActorPhysics.Client.Overload;
 using ActorPhysics.Client.Tests.Fakes;
@@ -39,6 +39,7 @@ public sealed class AdmissionMiddlewareTests
     [InlineData("path")]
     [InlineData("query")]
     [InlineData("tenant")]
+    [InlineData("claim")]
     public async Task A_flood_is_refused_before_its_endpoint_runs_and_other_callers_pass(string place)
     {
         UseCluster();
@@ -144,6 +145,7 @@ public sealed class AdmissionMiddlewareTests
         http.SetEndpoint(_endpoint);
         http.Features.Set<IHttpResponseFeature>(new Response());
         _tenant = place == "tenant" ? id : null;
+        http.User = new(new ClaimsIdentity([new Claim("tenant", id)], place == "claim" ? "test" : null));
         http.Request.Path = place == "path" ? $"/orders/{id}" : "/orders";
         http.Request.QueryString = place == "query" ? QueryString.Create("account", id) : default;
         http.Response.Body = new MemoryStream();

@@ -9,8 +9,9 @@ public sealed class StormTests
     private const int MaxBacklog = 300;
 
     [Theory]
-    [BothHosts]
-    public async Task A_storm_is_named_and_leaves_room_and_one_command_pauses_it(Host host)
+    [InlineData(Host.Akka, 3)]
+    [InlineData(Host.Standalone, 60)]
+    public async Task A_storm_is_named_and_leaves_room_and_one_command_pauses_it(Host host, int members)
     {
         await using HostCluster cluster = await new HostCluster(host, nodes: 1, $"effects.max-backlog = {MaxBacklog}")
         {
@@ -24,19 +25,20 @@ public sealed class StormTests
         {
             foreach (string id in Enumerable.Range(0, 8).Select(number => $"other{number}"))
             {
-                await entities.Get<Member>(id).AskAsync(new Tell(id));
+                await entities.Get<Reader>($"to-{id}").AskAsync(new Tell(id));
                 await HostCluster.UntilAsync(async () => await NewsOfAsync("reader", id) == times);
             }
         }
 
         await cluster.UntilEntitiesAreCurrentAsync();
-        await entities.Get<Member>("a").AskAsync(new News(["a", "b", "c"]));
+        await entities.Get<Member>("a").AskAsync(new News([.. Enumerable.Range(0, members).Select(id => $"{id}")]));
         await HostCluster.UntilAsync(async () => (await HealthAsync()).Contains("pause --messages-to member"));
         await TellReadersAsync(times: 1);
 
+        Assert.NotEqual(0, (await cluster.RunAsync("outbox", "pause", "--messages-to", "membr")).ExitCode);
         await cluster.SucceedsAsync("outbox", "pause", "--messages-to", "member");
         await cluster.SucceedsAsync("outbox", "pause", "--all");
-        await entities.Get<Member>("x").AskAsync(new News(["y"]));
+        await entities.Get<Reader>("x").AskAsync(new Invite("y"));
         await TellReadersAsync(times: 2);
         Assert.Contains("Messages to 'member' are paused", await HealthAsync());
         Assert.Equal(0, await NewsOfAsync("member", "y"));
@@ -46,6 +48,8 @@ public sealed class StormTests
     }
 
     public sealed record News(string[] Circle);
+
+    public sealed record Invite(string Member);
 
     public sealed record Tell(string Reader);
 
@@ -64,12 +68,14 @@ public sealed class StormTests
                 Send<Member>(other, news);
             }
         }
-
-        public void Handle(Tell tell) => Send<Reader>(tell.Reader, new News([]));
     }
 
     public sealed class Reader : Entity<NewsState>
     {
+        public void Handle(Invite invite) => Send<Member>(invite.Member, new News([]));
+
+        public void Handle(Tell tell) => Send<Reader>(tell.Reader, new News([]));
+
         public void Handle(News _) => State.Count++;
     }
 }

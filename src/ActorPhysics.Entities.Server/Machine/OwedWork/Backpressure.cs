@@ -1,4 +1,3 @@
-using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;
 
@@ -9,9 +8,6 @@ internal static class Backpressure
 {
     // About what an event, a message, a timer or a stored reply takes beside its own bytes.
     private const int RowBytes = 220;
-
-    private const ulong StormMessages = 64;
-    private const ulong StormCommitsPerPass = 64;
 
     // Lets a small entity record its end and tell a few others.
     private const int DeletionAllowanceBytes = 2048;
@@ -28,27 +24,13 @@ internal static class Backpressure
         static outcome => IsMessage(outcome) && outcome.Sends.Count(static send => send.HasEntity) > 1);
 
     /// <summary>
-    /// Whether the entity multiplies messages faster than they leave. A few of its commits pass all the same, by their
-    /// random versions, since entities in a cycle may be waiting for each other.
+    /// Whether the commit feeds a storm, and must wait. Some pass all the same, by their random versions, since entities
+    /// in a cycle may be waiting for each other. The fuller the queue is, the fewer do.
     /// </summary>
-    public static bool IsStorm(EntityTables tables, ReadOnlySpan<byte> entity, Commit commit)
-    {
-        if (!Multiplies(commit) || (commit.Version >> 1) % StormCommitsPerPass == 0)
-        {
-            return false;
-        }
-
-        byte[] prefix = OwedKeys.MessageLane(entity, receiver: []);
-        ulong unsent = 0;
-        StoreCursor row = tables.Store.Scan(prefix, KeyBounds.After(prefix));
-        while (unsent < StormMessages && row.MoveNext())
-        {
-            LaneRow lane = LaneRow.Parser.ParseFrom(row.Value);
-            unsent += lane.End - lane.Head.Position;
-        }
-
-        return unsent >= StormMessages;
-    }
+    /// <param name="fullness">The queue's length, in multiples of its limit.</param>
+    public static bool IsStorm(EntityTables tables, ReadOnlySpan<byte> entity, Commit commit, double fullness) =>
+        Multiplies(commit) && (commit.Version >> 1) % (ulong)(1 + (4 * fullness)) != 0
+        && MessageSources.IsOne(tables, entity);
 
     /// <summary>Whether a quota holds the outcome back. It passes a message that shortens the backlog, or that only hands itself on.</summary>
     public static bool MayGrow(Outcome outcome, int stateBytes)

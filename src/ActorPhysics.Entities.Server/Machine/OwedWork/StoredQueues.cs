@@ -47,13 +47,18 @@ internal sealed class StoredQueues(EntityMachine machine) : IStoredQueues
             return null;
         }
 
-        return queues.Contains(OwedQueues.Messages) && Backpressure.IsStorm(machine.Tables, request.Key.Span, commit)
+        bool? isSource = null;
+        return queues.Contains(OwedQueues.Messages)
+            && Backpressure.IsStorm(machine.Tables, request.Key.Span, commit, FullnessOf(OwedQueues.Messages))
             ? OwedQueues.Messages
             : Backpressure.FullQueueOf(commit, LacksRoom);
 
+        double FullnessOf(string queue) =>
+            (double)machine.Tables.Queues.Find(queue)!.Pending / capacity.MaxBacklogOf(queue);
+
         bool LacksRoom(Send send) => SendLabels.QueueOf(send) is var queue && queues.Contains(queue)
-            && machine.Tables.Queues.Find(queue)!.Pending >= capacity.MaxBacklogOf(queue)
-            && !HasRoomUnderKey(send, capacity);
+            && FullnessOf(queue) >= 1 && !HasRoomUnderKey(send, capacity)
+            && (queue != OwedQueues.Messages || (isSource ??= MessageSources.IsOne(machine.Tables, request.Key.Span)));
     }
 
     public void Settle(in ApplyContext context, Settlements settlements) => SettleCommand.Apply(machine.Tables, context, settlements);
