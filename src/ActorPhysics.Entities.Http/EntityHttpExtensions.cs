@@ -74,7 +74,8 @@ public static class EntityHttpExtensions
     /// <summary>
     /// Turns each <see cref="RequestException"/> into problem details (RFC 9457). What is not the caller's fault is logged, and not shown.
     /// It gives each call and transaction the request's <c>Idempotency-Key</c>.
-    /// It also refuses the requests that an overloaded service cannot begin within <see cref="EntityHttpOptions.WaitBudget"/>.
+    /// It also refuses the requests that an overloaded service cannot begin within
+    /// <see cref="EntityHttpOptions.WaitBudget"/>.
     /// </summary>
     public static IApplicationBuilder UseEntityProblemDetails(this IApplicationBuilder app)
     {

@@ -26,7 +26,7 @@ public sealed class EntityHttpOptions
     } = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// How long a request to an overloaded service may wait for its turn before it gets a 503. Half a second by default.
+    /// How long a request to an overloaded service may wait for its turn before a 503. Half a second by default.
     /// <see cref="Timeout.InfiniteTimeSpan"/> lets every request run at once. See docs/guide/overload.md.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">It is below 10 milliseconds, or above a minute.</exception>

@@ -19,7 +19,11 @@ internal static class PauseCommands
     private const string NoChoice = "give exactly one of a destination, --timers, --messages-to and --all";
 
     public static Command CreatePause(OutboxScope scope) =>
-        Create(scope, "pause", "Pause a destination, the timers or messages. Example: actorphysics outbox pause cards", isPause: true);
+        Create(
+            scope,
+            "pause",
+            "Pause a destination, the timers or messages. Example: actorphysics outbox pause cards",
+            isPause: true);
 
     public static Command CreateResume(OutboxScope scope) =>
         Create(scope, "resume", "End a pause. Example: actorphysics outbox resume --all", isPause: false);
@@ -38,9 +42,14 @@ internal static class PauseCommands
         {
             string? mark = parsed.GetValue(messagesTo) is [_, ..] type ? MessagePauses.MarkOf(type) : null;
             bool[] choices =
-                [parsed.GetValue(destination) is not null, parsed.GetValue(timers), mark is not null, parsed.GetValue(all)];
-            var control =
-                new SetPaused(parsed.GetValue(timers) ? OwedQueues.Timers : mark ?? parsed.GetValue(destination), isPause);
+            [
+                parsed.GetValue(destination) is not null,
+                parsed.GetValue(timers),
+                mark is not null,
+                parsed.GetValue(all),
+            ];
+            var control = new SetPaused(
+                parsed.GetValue(timers) ? OwedQueues.Timers : mark ?? parsed.GetValue(destination), isPause);
 
             // A shell turns an unquoted $timers into nothing, which must not mean everything.
             if ((choices.Count(isGiven => isGiven) != 1 ? NoChoice : control.Mistake) is { } mistake)

@@ -12,7 +12,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace ActorPhysics.Hosts.Tests.Overload;
 
-/// <summary>The endpoints here run until the test ends them. The node is busy, and only the test moves the clock.</summary>
+/// <summary>The endpoints run until the test ends them. The node is busy, and only the test moves the clock.</summary>
 public sealed class AdmissionMiddlewareTests
 {
     private const int Many = 200;

@@ -24,8 +24,8 @@ internal static class Backpressure
         static outcome => IsMessage(outcome) && outcome.Sends.Count(static send => send.HasEntity) > 1);
 
     /// <summary>
-    /// Whether the commit feeds a storm, and must wait. Some pass all the same, by their random versions, since entities
-    /// in a cycle may be waiting for each other. The fuller the queue is, the fewer do.
+    /// Whether the commit feeds a storm, and must wait. Some pass all the same, by their random versions, since
+    /// entities in a cycle may be waiting for each other. The fuller the queue is, the fewer do.
     /// </summary>
     /// <param name="fullness">The queue's length, in multiples of its limit.</param>
     public static bool IsStorm(EntityTables tables, ReadOnlySpan<byte> entity, Commit commit, double fullness) =>
