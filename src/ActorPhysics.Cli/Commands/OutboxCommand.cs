@@ -48,7 +48,8 @@ internal static class OutboxCommand
                 Paused = pages.Aggregate(PausedQueues.None, (paused, page) => paused.Union(page.Paused)),
                 Waiting = pages.Select(page => page.Waiting).FirstOrDefault(HasPutBack),
             };
-            Print(all, parsed.GetValue(dead), parsed.GetValue(json));
+            string[] pausedTypes = [.. pages.SelectMany(page => MessagePauses.TypesIn(page.Paused)).Distinct()];
+            Print(all, pausedTypes, parsed.GetValue(dead), parsed.GetValue(json));
             return survey.ReportGap();
         });
         command.Subcommands.Add(DeadLetterCommands.CreateRequeue(scope));
@@ -61,7 +62,7 @@ internal static class OutboxCommand
     private static bool HasPutBack(WaitingPage? page) =>
         page is not null && (page.Frozen > 0 || page.Rewinds.Any(static rewind => rewind.Entities > 0));
 
-    private static void Print(OutboxPage page, bool isDead, bool isJson)
+    private static void Print(OutboxPage page, string[] pausedTypes, bool isDead, bool isJson)
     {
         LogTime now = OutboxScope.Now;
         if (isJson)
@@ -73,6 +74,7 @@ internal static class OutboxCommand
                 ["dead"] = page.DeadCount,
                 ["held"] = page.IsHeld,
                 ["awaitsRelease"] = page.Paused.Released is not null || page.Waiting is not null,
+                ["pausedMessagesTo"] = new JsonArray([.. pausedTypes.Select(type => JsonValue.Create(type))]),
                 ["queues"] = JsonText.ArrayOf(page.Queues, queue => ToJson(queue, now)),
                 ["effects"] = effects,
                 ["running"] = JsonText.ArrayOf(page.Running, RunningCalls.ToJson),
@@ -97,6 +99,12 @@ internal static class OutboxCommand
         if (page.Waiting is not null)
         {
             Console.WriteLine("held: after a put-back, some work waits for a release: see 'actorphysics waiting'");
+        }
+
+        foreach (string type in pausedTypes)
+        {
+            Console.WriteLine(TerminalText.Escape(
+                $"paused: messages to '{type}' wait until 'actorphysics outbox resume --messages-to {type}'"));
         }
 
         if (ImportMarks.HoldMessages(page.Paused))

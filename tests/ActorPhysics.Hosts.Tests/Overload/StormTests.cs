@@ -37,6 +37,7 @@ public sealed class StormTests
 
         Assert.NotEqual(0, (await cluster.RunAsync("outbox", "pause", "--messages-to", "membr")).ExitCode);
         await cluster.SucceedsAsync("outbox", "pause", "--messages-to", "member");
+        Assert.Contains("paused: messages to 'member'", (await cluster.RunAsync("outbox")).Output);
         await cluster.SucceedsAsync("outbox", "pause", "--all");
         await entities.Get<Reader>("x").AskAsync(new Invite("y"));
         await TellReadersAsync(times: 2);
