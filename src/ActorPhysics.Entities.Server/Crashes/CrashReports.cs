@@ -8,7 +8,7 @@ namespace ActorPhysics.Entities.Server.Crashes;
 /// <summary>Tells operators what is suspect or set aside: in the log, the health and the dashboard. Used on the loop.</summary>
 internal sealed partial class CrashReports(ILogger logger)
 {
-    private const string WithoutData = "work of an entity is set aside, because it has repeatedly ended a node's process";
+    private const string WithoutData = "work of an entity is set aside, because it has ended a node's process";
 
     private string[] _logged = [];
 

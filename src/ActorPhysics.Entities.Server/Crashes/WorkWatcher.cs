@@ -75,6 +75,13 @@ internal sealed class WorkWatcher(CrashGuard guard, CrashFiles files) : IDisposa
 
         if (slot.Stack.IsReached)
         {
+            // A stack stays reached, so it says nothing about the later work of a thread that has survived.
+            if (!slot.HasWarned)
+            {
+                slot.HasWarned = true;
+                guard.WarnOf(run);
+            }
+
             return Sign.FillsStack;
         }
 

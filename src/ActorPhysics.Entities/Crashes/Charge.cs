@@ -23,6 +23,6 @@ internal sealed record Charge(Work Work, Scope Scope, int Points)
             Scope.Entity => " whatever its content",
             _ => " for all entities of that type",
         };
-        return $"{Work} is set aside{reach}, because it has repeatedly ended a node's process or used up its memory";
+        return $"{Work} is set aside{reach}, because it has ended a node's process or used up its memory";
     }
 }

@@ -82,7 +82,7 @@ internal sealed class CrashGuard
         {
             if (_evidence.Against(run.Work) is not null)
             {
-                Change(run.Work, static (evidence, work) => evidence.Acquit(work, NowMs));
+                Acquit(run.Work);
             }
         }
         else if (run.Conduct.FillsHeap || run.AllocatedBytes >= HeapLimitBytes / 4)
@@ -92,6 +92,19 @@ internal sealed class CrashGuard
         }
 
         EndTurn(run);
+    }
+
+    /// <summary>
+    /// The run is about to end this process. It is set aside now, so that the other nodes hear of it before they get
+    /// the same work. If it ends after all, that acquits it.
+    /// </summary>
+    public void WarnOf(GuardedRun run)
+    {
+        Learn([new Incident(NewEnd(), _evidence.Build, run.Work, CrashRecord.Proof, NowMs)]);
+        if (run.HasFinished)
+        {
+            Acquit(run.Work);
+        }
     }
 
     /// <summary>Lets the next suspect begin.</summary>
@@ -117,6 +130,8 @@ internal sealed class CrashGuard
             Activity.Set();
         }
     }
+
+    private void Acquit(Work work) => Change(work, static (evidence, work) => evidence.Acquit(work, NowMs));
 
     private bool TryBegin(in Work work, bool mayWait, out GuardedRun? run)
     {

@@ -14,6 +14,8 @@ internal sealed class GuardedRun(CrashGuard guard, Work work, bool isTrial)
 
     public Work Work => work;
 
+    public bool HasFinished => _hasFinished;
+
     /// <summary>On the threads that it has left. The watcher sees little of work that computes briefly between its awaits.</summary>
     public long AllocatedBytes => Volatile.Read(ref _allocatedBytes);
 
@@ -61,7 +63,8 @@ internal sealed class GuardedRun(CrashGuard guard, Work work, bool isTrial)
     /// <summary>The code has returned or thrown. Code that was merely abandoned has not, and may still end the process.</summary>
     public void Finish(Exception? fault)
     {
-        _hasFinished = true;
+        // With the fence, either this thread sees a warning of the run, or the watcher sees its end.
+        Interlocked.Exchange(ref _hasFinished, true);
         guard.OnFinished(this, fault);
     }
 

@@ -18,6 +18,9 @@ internal sealed class ThreadSlot(ITraceFile file, int number)
 
     public StackEnd Stack { get; } = StackEnd.OfThisThread();
 
+    /// <summary>Whether the watcher has acted on the end of <see cref="Stack"/>.</summary>
+    public bool HasWarned { get; set; }
+
     /// <summary>It changes after <see cref="Run"/>, so read it first. A note on a later run is then void.</summary>
     public uint Sequence => _sequence;
 

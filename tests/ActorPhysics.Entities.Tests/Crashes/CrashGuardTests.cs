@@ -146,6 +146,48 @@ public sealed class CrashGuardTests : IDisposable
         Assert.Equal(setAside, _guard.Evidence.Proven.Length);
     }
 
+    [LinuxFact]
+    public void Work_is_set_aside_while_it_fills_the_stack_and_not_if_it_survives()
+    {
+        List<Work> setAside = [];
+        var handler = new Thread(() =>
+        {
+            foreach (Work work in (Work[])[First, Second])
+            {
+                _guard.Run(work, () =>
+                {
+                    Descend(_guard.Slots!.Own!.Stack);
+                    _watcher.Look(elapsedMs: 1);
+                    setAside.AddRange(_guard.Evidence.Proven.Select(charge => charge.Work));
+                    return true;
+                });
+            }
+        }, maxStackSize: 700_000);
+        handler.Start();
+        handler.Join();
+
+        Assert.Equal([First], setAside);
+        Assert.Null(_guard.Evidence.Against(First));
+
+        static int Descend(StackEnd end)
+        {
+            Span<byte> frame = stackalloc byte[512];
+            frame.Fill(1);
+            return end == default || end.IsReached ? 0 : Descend(end) + frame[^1];
+        }
+    }
+
+    [Fact]
+    public async Task A_warning_that_comes_after_the_end_of_its_run_sets_nothing_aside()
+    {
+        GuardedRun run = (await _guard.BeginAsync(First, _flows))!;
+        run.Finish(fault: null);
+
+        _guard.WarnOf(run);
+
+        Assert.Null(_guard.Evidence.Against(First));
+    }
+
     [Fact]
     public void The_next_process_refuses_what_is_set_aside()
     {
