@@ -176,14 +176,16 @@ public sealed class FairnessTests
     }
 
     [Theory]
-    [InlineData("order/new", "$entity")]
-    [InlineData("invoice/new", null)]
-    public void A_queue_that_one_type_has_filled_with_messages_has_room_for_another(string sender, string? expected)
+    [InlineData(1, "order0/new", "$entity")]
+    [InlineData(1, "invoice/new", null)]
+    [InlineData(10, "order0/new", "$entity")]
+    [InlineData(10, "invoice/new", null)]
+    public void A_full_queue_of_messages_has_room_only_for_other_types(int types, string sender, string? expected)
     {
         _shard.Policy = new OutboxPolicy { MostBacklog = 20 };
         foreach (int order in Enumerable.Range(0, 20))
         {
-            _shard.Commit($"order/{order}", Sending(Message("order/b")));
+            _shard.Commit($"order{order % types}/{order}", Sending(Message("order/b")));
         }
 
         Outcome outcome = Sending(Message("order/c"));

@@ -1,3 +1,4 @@
+using System.Text;
 using ActorPhysics.Actors.StateMachines;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Formats;
@@ -10,15 +11,11 @@ internal static class MessageSources
 {
     private const ulong ManyOfEntity = 64;
     private const int SampledLanes = 64;
-    private const int ManyLanesOfType = 16;
+    private const int ManyLanes = 16;
 
-    /// <summary>Whether the entity has many unsent messages, or its type has many lanes that are next.</summary>
-    public static bool IsOne(EntityTables tables, ReadOnlySpan<byte> entity)
-    {
-        ReadOnlySpan<byte> type = entity[..(entity.IndexOf((byte)'/') + 1)];
-        return HasManyUnsent(tables, entity)
-            || LanesOf(tables, type, LaneState.Ready) + LanesOf(tables, type, LaneState.Waiting) >= ManyLanesOfType;
-    }
+    /// <summary>Whether the entity has many unsent messages, or its type has its share of the next lanes.</summary>
+    public static bool IsOne(EntityTables tables, ReadOnlySpan<byte> entity) =>
+        HasManyUnsent(tables, entity) || HasShareOfLanes(tables, TypeOf(entity));
 
     private static bool HasManyUnsent(EntityTables tables, ReadOnlySpan<byte> entity)
     {
@@ -34,16 +31,26 @@ internal static class MessageSources
         return unsent >= ManyOfEntity;
     }
 
-    private static int LanesOf(EntityTables tables, ReadOnlySpan<byte> type, LaneState state)
+    /// <summary>Some type always has at least the average, so a queue that many types fill keeps its bound.</summary>
+    private static bool HasShareOfLanes(EntityTables tables, string type)
     {
-        int lanes = 0;
+        List<string> senders = [.. NextSenders(tables, LaneState.Ready), .. NextSenders(tables, LaneState.Waiting)];
+        return senders.Count >= ManyLanes
+            && senders.Count(sender => sender == type) * senders.Distinct().Count() >= senders.Count;
+    }
+
+    private static List<string> NextSenders(EntityTables tables, LaneState state)
+    {
+        List<string> types = [];
         StoreCursor row = tables.Store.Scan(
             OwedKeys.IndexPrefix(OwedQueues.Messages, state), OwedKeys.IndexEnd(OwedQueues.Messages, state));
-        for (int left = SampledLanes; left > 0 && row.MoveNext(); left--)
+        while (types.Count < SampledLanes && row.MoveNext())
         {
-            lanes += EntityKeys.EntityOf(row.Key).StartsWith(type) ? 1 : 0;
+            types.Add(TypeOf(EntityKeys.EntityOf(row.Key)));
         }
 
-        return lanes;
+        return types;
     }
+
+    private static string TypeOf(ReadOnlySpan<byte> entity) => Encoding.UTF8.GetString(EntityRequests.TypeOf(entity));
 }
