@@ -9,7 +9,8 @@ internal sealed class RouteQueues
     private const int MostOfOwn = 64;
     private const int FewCallers = 4;
 
-    private static readonly TimeSpan Memory = TimeSpan.FromMilliseconds(500);
+    // A costly route's own places hold about so much work, and a cheap request may wait for that twice.
+    private static readonly TimeSpan Memory = TimeSpan.FromMilliseconds(400);
 
     private readonly Dictionary<string, Caller> _callers = new(StringComparer.Ordinal);
     private readonly LinkedList<Caller> _turns = [];

@@ -102,8 +102,7 @@ public sealed class AdmissionRuleTests
 
         Assert.InRange(costly.Refused, 2000, 3000);
         Assert.Equal(0, cheap.Refused);
-        double[] times = [.. cheap.Answered(5000, 15_000).Order()];
-        Assert.InRange(times[times.Length * 99 / 100], 0, 1000);
+        Assert.InRange(cheap.Answered(5000, 15_000).Max(), 0, 1000);
     }
 
     [Fact]
