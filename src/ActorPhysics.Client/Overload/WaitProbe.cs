@@ -16,13 +16,13 @@ internal sealed class WaitProbe(WaitMeter meter, Action<WaitProbe> enqueue)
     public void Poke()
     {
         TimeSpan now = WaitMeter.Now;
+        if (now - _sentAt < Period)
+        {
+            return;
+        }
+
         lock (_gate)
         {
-            if (now - _sentAt < Period)
-            {
-                return;
-            }
-
             if (_isUnderWay)
             {
                 meter.Note(MeanAt(now));
