@@ -37,7 +37,10 @@ public sealed class CrashProcessTests
         await nodes.UntilAsync(async _ => (await nodes.RunAsync("health")).Output.Contains(finding, StringComparison.Ordinal));
         await nodes.UntilAsync(_ => Task.FromResult(nodes.HaveLogged($"From now on {finding}")));
         await nodes.UntilAsync(async entities => await entities.Get(Catalog.Name, "other").AskAsync(new Count(1), idempotencyKey: "once") == 1);
-        Assert.InRange(nodes.Crashes, harm == Harm.Overflow ? 0 : 2, MostCrashes);
+
+        // A node warns of an overflow before it ends.
+        await nodes.UntilAsync(_ => Task.FromResult(nodes.Crashes > 0));
+        Assert.InRange(nodes.Crashes, harm == Harm.Overflow ? 1 : 2, MostCrashes);
 
         nodes.Choose(Harm.None);
         await nodes.UntilAsync(async _ => (await nodes.RunAsync("entities", "retry", Catalog.Name, Id)).ExitCode == 0);
