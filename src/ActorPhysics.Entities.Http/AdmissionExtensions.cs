@@ -5,7 +5,7 @@ namespace Microsoft.AspNetCore.Builder;
 /// <summary>Chooses the endpoints that shed load. By default those do that call the cluster through a client. See docs/guide/overload.md.</summary>
 public static class AdmissionExtensions
 {
-    /// <summary>Counts these endpoints' requests while they run. One that asks an actor needs it to shed load.</summary>
+    /// <summary>Counts requests while they run. An endpoint that asks an actor needs this to shed load.</summary>
     public static TBuilder WithAdmission<TBuilder>(this TBuilder builder)
         where TBuilder : IEndpointConventionBuilder => builder.WithMetadata(new AdmissionMetadata(IsCounted: true));
 

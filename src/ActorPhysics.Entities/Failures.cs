@@ -62,7 +62,7 @@ public enum EntityFailure
     /// <summary>What follows a watch's or page's token is no longer kept. Start again without the token.</summary>
     Cliff = 7,
 
-    /// <summary>The request has ended a node's process, and is not run under this build. See docs/operations/crashes.md.</summary>
+    /// <summary>The request has ended a node, so this build does not run it. See docs/operations/crashes.md.</summary>
     SetAside = 8,
 }
 

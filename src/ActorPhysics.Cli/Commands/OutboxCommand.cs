@@ -74,7 +74,7 @@ internal static class OutboxCommand
                 ["dead"] = page.DeadCount,
                 ["held"] = page.IsHeld,
                 ["awaitsRelease"] = page.Paused.Released is not null || page.Waiting is not null,
-                ["pausedMessagesTo"] = new JsonArray([.. pausedTypes.Select(type => JsonValue.Create(type))]),
+                ["pausedMessagesTo"] = JsonText.ArrayOf(pausedTypes, type => JsonValue.Create(type)),
                 ["queues"] = JsonText.ArrayOf(page.Queues, queue => ToJson(queue, now)),
                 ["effects"] = effects,
                 ["running"] = JsonText.ArrayOf(page.Running, RunningCalls.ToJson),
