@@ -1,6 +1,7 @@
 // The load of trouble.sh, on loopback. Unlike wrk, it can send at a fixed rate however slow the answers are, and it hangs up on late ones.
 //   http-load OPERATION KEYS PATIENCE_SECONDS PORT,... PHASE...
 // A phase is rate:PER_SECOND:SECONDS or clients:COUNT:SECONDS. After SIGTERM it sends nothing more.
+// The variable PREFIX goes before each path.
 // It prints a line for each request: the second at which it was due, the milliseconds from then to its end, and its status or 0.
 #define _GNU_SOURCE
 #include <err.h>
@@ -20,7 +21,7 @@ enum state { CLOSED, CONNECTING, WAITING, IDLE };
 static struct connection { enum state state; int node, length; double due; char reply[2048]; } connections[MAX_SOCKETS];
 static struct node { int port, idle_count, idle[MAX_SOCKETS]; } nodes[MAX_NODES];
 static int node_count, keys, poller, highest_socket, pending;
-static const char *operation;
+static const char *operation, *prefix;
 static double began, patience;
 static volatile sig_atomic_t is_stopped;
 
@@ -59,18 +60,31 @@ static void hang_up(int fd) {
 
 static void send_request(int fd) {
   char path[64] = "/deposits", body[96] = "", request[512];
+  const char *method = "POST";
+  int lines;
   int key = rand() % keys, other = (key + 1 + rand() % (keys - 1)) % keys;
-  if (is("changes")) {
-    sprintf(path, "/orders/50/%d", key + 1);
+  if (sscanf(operation, "changes-%d", &lines) == 1) {
+    sprintf(path, "/orders/%d/%d", lines, key + 1);
+  } else if (sscanf(operation, "totals-%d", &lines) == 1) {
+    method = "GET";
+    sprintf(path, "/orders/%d/%d", lines, key + 1);
+  } else if (sscanf(operation, "sends-%d", &lines) == 1) {
+    sprintf(path, "/orders/%d/%d/send", lines, key + 1);
+  } else if (is("processes")) {
+    sprintf(path, "/checkouts/%d-%d/run", getpid(), rand());
   } else if (is("transfers") || (is("mixed") && rand() % 4 == 0)) {
     strcpy(path, "/transfers");
     sprintf(body, "{\"from\":\"a%d\",\"to\":\"a%d\",\"cents\":1}", key + 1, other + 1);
-  } else {
+  } else if (is("deposits") || is("mixed")) {
     sprintf(body, "{\"account\":\"a%d\",\"cents\":1}", key + 1);
+  } else {
+    errx(2, "unknown operation: %s", operation);
   }
 
   int length = sprintf(
-    request, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s", path, strlen(body), body);
+    request,
+    "%s %.64s%s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
+    method, prefix, path, strlen(body), body);
   connections[fd].state = WAITING;
   connections[fd].length = 0;
   if (send(fd, request, length, MSG_NOSIGNAL) != length) hang_up(fd);
@@ -170,10 +184,10 @@ static void stop(int number) { is_stopped = number; }
 int main(int count, char **arguments) {
   if (count < 6) errx(2, "usage: http-load OPERATION KEYS PATIENCE_SECONDS PORT,... PHASE...");
   operation = arguments[1];
+  prefix = getenv("PREFIX") ?: "";
   keys = atoi(arguments[2]);
   patience = atof(arguments[3]);
   for (char *port = strtok(arguments[4], ","); port && node_count < MAX_NODES; port = strtok(NULL, ",")) nodes[node_count++].port = atoi(port);
-  if (!(is("deposits") || is("transfers") || is("mixed") || is("changes"))) errx(2, "unknown operation: %s", operation);
   if (keys < 2 || node_count == 0) errx(2, "it needs two keys and a port");
 
   srand(getpid());

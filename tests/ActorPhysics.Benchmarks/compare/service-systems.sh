@@ -37,6 +37,7 @@ build_orders() { # name, options of the template
   replace "$builds/$1/Program.cs" 'AddEntity<Account>("account")' \
     'AddEntity<Account>("account").AddEntity<Order>("order"); Checkout.Register(physics)'
   replace "$builds/$1/Program.cs" 'app.MapPost("/deposits"' 'Order.Map(app); Checkout.Map(app); app.MapPost("/deposits"'
+  replace "$builds/$1/Program.cs" 'app.UseActorPhysics()' 'FixedLimit.Use(app); app.UseActorPhysics()'
   publish_template "$1"
 }
 build_entity() { build_orders entity; }

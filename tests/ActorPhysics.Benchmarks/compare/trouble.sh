@@ -5,7 +5,8 @@
 #   SECS=8 WARMUP=40             Seconds of one measurement, and of the first load on a cluster.
 #   CLIENTS=64 ACCOUNTS=10000    The clients that measure a rate or the capacity.
 #   ROUNDS=6 ROUND_SECS=4        For the row "rate".
-#   SURGE=15                     Seconds at twice the capacity.
+#   TIMES="2 4" SURGES=3 SURGE=12 AFTER=3    Multiples of the capacity, surges of each, and seconds during and after one.
+#   LIMIT=64                     The running requests of a node in a surge's control.
 #   GRACE=10 FAULT_SECS=12 FAULT_RATE=150    Seconds from a fault to its measurement, seconds of that, and its requests a second.
 #   MB=400 IMPORT_CLIENTS="1 32" CRASH_SECS=20    The size of the import, the clients beside it, and the seconds of load before a restart.
 #   BUILD=yes                    "no" runs the folder SERVICE and the program CLI, by default those of the last build; "only" measures nothing.
@@ -16,17 +17,22 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/service-systems.sh"
 builds=$repository/artifacts/service system=entity ports=5101,5102,5103 imported=0 helper=
 : "${BASELINE:=}" "${ROWS:=${BASELINE:+rate} calls transactions stall throttle import crash}" "${SECS:=8}" "${WARMUP:=40}" "${CLIENTS:=64}"
-: "${ACCOUNTS:=10000}" "${ROUNDS:=6}" "${ROUND_SECS:=4}" "${SURGE:=15}" "${GRACE:=10}" "${FAULT_SECS:=12}" "${FAULT_RATE:=150}" "${MB:=400}"
+: "${ACCOUNTS:=10000}" "${ROUNDS:=6}" "${ROUND_SECS:=4}" "${SURGE:=12}" "${GRACE:=10}" "${FAULT_SECS:=12}" "${FAULT_RATE:=150}" "${MB:=400}"
 : "${IMPORT_CLIENTS:=1 32}" "${CRASH_SECS:=20}" "${BUILD:=yes}" "${SERVICE:=$builds/entity/deploy/app}" "${CLI:=$ours_with_akka}"
+: "${TIMES:=2 4}" "${SURGES:=3}" "${AFTER:=3}" "${LIMIT:=64}"
 export LC_ALL=C
 
-refuse() { tell "$*"; sed -n '2,12s/^# //p' "$0" >&2; exit 2; }
+refuse() { tell "$*"; sed -n '2,13s/^# //p' "$0" >&2; exit 2; }
 check_input() {
   local word
-  for word in SECS WARMUP CLIENTS ACCOUNTS ROUNDS ROUND_SECS SURGE GRACE FAULT_SECS FAULT_RATE MB CRASH_SECS; do
+  for word in SECS WARMUP CLIENTS ACCOUNTS ROUNDS ROUND_SECS SURGE{,S} AFTER LIMIT GRACE FAULT_{SECS,RATE} MB \
+    CRASH_SECS; do
     [[ ${!word} =~ ^[1-9][0-9]*$ ]] || refuse "$word must be a positive whole number"
   done
-  for word in $IMPORT_CLIENTS; do [[ $word =~ ^[1-9][0-9]*$ ]] || refuse "IMPORT_CLIENTS must be positive whole numbers"; done
+  for word in $IMPORT_CLIENTS $TIMES; do
+    [[ $word =~ ^[1-9][0-9]*$ ]] || refuse "IMPORT_CLIENTS and TIMES must be positive whole numbers"
+  done
+  [ "$SURGE" -gt 5 ] || refuse "SURGE must be over 5"
   for word in $ROWS; do declare -F "row_$word" > /dev/null || refuse "unknown row: $word"; done
   [[ $BUILD =~ ^(yes|no|only)$ ]] || refuse "BUILD must be yes, no or only"
   [[ $ROWS != *rate* || -x $BASELINE/Service ]] || refuse "BASELINE must be a folder with the program Service"
@@ -95,25 +101,45 @@ row_rate() {
     ratio "${rates[@]}" >> ratios
   done
   figure "No trouble: calls a second, against the baseline" "$(quantile 0.5 < rates-1)" "$(quantile 0.5 < rates-0)" \
-    "$(quantile 0.5 < ratios) ($(quantile 0 < ratios) to $(quantile 1 < ratios))"
+    "$(spread ratios)"
   local own=("${pids[@]:0:3}")
   pids=("${pids[@]:3}")
   stop
   pids=("${own[@]}")
 }
 
+# Appends a surge's figures to the files NAME.onset, NAME.later, NAME.p99 and NAME.normal.
+surge_once() { # name, operation, capacity, how many times that
+  local calm=2 half=$(($3 / 2))
+  local steady=$((calm + 5)) end=$((calm + SURGE))
+  load "$1" "$2" "rate:$half:$calm" "rate:$(($4 * $3)):$SURGE" "rate:$half:$AFTER"
+  rate "$1" $calm $steady >> "$1.onset"
+  rate "$1" $steady $end >> "$1.later"
+  p99 "$1" $calm $end >> "$1.p99"
+  awk -v end=$end '($3 != 200 || $2 > 1000) && $1 - end > last { last = $1 - end } END { printf "%.1f\n", last }' \
+    "$1.requests" >> "$1.normal"
+}
+spread() { echo "$(quantile 0.5 < "$1") ($(quantile 0 < "$1") to $(quantile 1 < "$1"))"; } # file
+compare_rounds() { # title, file of the control, file of the figure
+  paste "$3" "$2" | while read -r own control; do ratio "$own" "$control"; done > "$3.ratios"
+  figure "$1" "$(quantile 0.5 < "$2")" "$(quantile 0.5 < "$3")" "$(spread "$3.ratios")"
+}
 surge() { # title, operation
-  local capacity calm=2 normal
-  local steady=$((calm + SURGE / 3)) end=$((calm + SURGE))
+  local capacity times own fixed
   load "$2-capacity" "$2" "clients:$CLIENTS:$SECS"
   capacity=$(rate "$2-capacity" 0 "$SECS")
-  load "$2" "$2" "rate:$((capacity / 2)):$calm" "rate:$((2 * capacity)):$SURGE" "rate:$((capacity / 2)):$SECS"
-  normal=$(awk -v end=$end -v seconds="$SECS" '($3 != 200 || $2 > 1000) && $1 - end > last { last = $1 - end }
-    END { printf "%s%.1f\n", (last > seconds - 1 ? "at least " : ""), last }' "$2.requests")
-  compare "$1: answered in time, a second" "$capacity" "$(rate "$2" $steady $end)"
-  figure "$1: p99 of those, ms" "$(p99 "$2-capacity" 0 "$SECS")" "$(p99 "$2" $steady $end)" ""
-  figure "$1: 503; failed or late" "$(failures "$2-capacity" 0 "$SECS")" "$(failures "$2" $steady $end)" ""
-  figure "$1: normal again after, s" "" "$normal" ""
+  figure "$1: capacity, a second" "" "$capacity" ""
+  for times in $TIMES; do
+    own=$2-$times fixed=$2-$times-fixed
+    for _ in $(seq "$SURGES"); do
+      surge_once "$own" "$2" "$capacity" "$times"
+      PREFIX=/limit/$LIMIT surge_once "$fixed" "$2" "$capacity" "$times"
+    done
+    compare_rounds "$1 at $times times: answered a second, first 5 s" "$fixed.onset" "$own.onset"
+    compare_rounds "$1 at $times times: answered a second, later" "$fixed.later" "$own.later"
+    figure "$1 at $times times: p99, ms" "$(spread "$fixed.p99")" "$(spread "$own.p99")" ""
+    figure "$1 at $times times: normal again after, s" "$(spread "$fixed.normal")" "$(spread "$own.normal")" ""
+  done
 }
 row_calls() { surge "Surge of calls" deposits; }
 row_transactions() {
@@ -175,7 +201,7 @@ row_import() {
 
 # Sets seconds to the time from the new start until all nodes are ready.
 restart_under_load() { # signal
-  ./http-load changes $orders 2 $ports "clients:$CLIENTS:3600" > "before-$1.requests" & helper=$!
+  ./http-load changes-50 $orders 2 $ports "clients:$CLIENTS:3600" > "before-$1.requests" & helper=$!
   sleep "$CRASH_SECS"
   { kill "-$1" "${pids[@]}"; end_helper; wait "${pids[@]}" || true; } 2> /dev/null
   pids=()
