@@ -39,16 +39,13 @@ internal sealed class AdmissionRule(TimeSpan budget)
     private MonotonicTime _busyUntil;
     private MonotonicTime _shedsUntil;
 
-    // Whether the queue has been long since the refusals began.
-    private bool _isSurge;
-
     // Since when the oldest request has been overdue, and how many waited or ran at that moment.
     private (MonotonicTime Since, int Callers)? _overdue;
 
     public bool HasRequests => _length + _running.Count > 0;
 
-    /// <summary>Ready work should wait so long at most.</summary>
-    private TimeSpan Target => budget / 32;
+    /// <summary>Ready work should wait so long at most. A transaction meets dozens of such waits.</summary>
+    private TimeSpan Target => budget / 64;
 
     public void Arrive(Ticket ticket, MonotonicTime now)
     {
@@ -68,9 +65,12 @@ internal sealed class AdmissionRule(TimeSpan budget)
             _turns.AddLast(ticket.Route.Turn);
         }
 
-        if (_length > (IsInSurge(now) ? QueueInSurge : MaxWaiting))
+        // The refusals themselves lower the signal, so a surge ends only when the limit has outgrown it.
+        if (_length > (now < _shedsUntil ? QueueInSurge : MaxWaiting))
         {
-            Shed(ticket, now);
+            // A request that has never waited is the cheapest to refuse.
+            Ticket victim = VictimOf(ticket);
+            Refuse(victim.Route == ticket.Route && victim.Caller == ticket.Caller ? ticket : victim, now);
         }
     }
 
@@ -89,7 +89,7 @@ internal sealed class AdmissionRule(TimeSpan budget)
     public void Review(MonotonicTime now, TimeSpan wait)
     {
         ChangeLimit(now, wait);
-        _busyUntil = wait > Target / 2 ? now + budget : _busyUntil;
+        _busyUntil = wait > Target ? now + budget : _busyUntil;
         FreeIdlePlaces(now);
         _mostRunning = _running.Count;
         BeginWaiting(now);
@@ -151,20 +151,15 @@ internal sealed class AdmissionRule(TimeSpan budget)
     /// <summary>Each overdue request causes one refusal, in the longest queue.</summary>
     private void RefuseOverdue(MonotonicTime now)
     {
-        _isSurge = _length > ShortQueue || IsInSurge(now);
-        TimeSpan patience = _isSurge ? budget / 3 : budget * 2;
-        while (_waiting.First is { Value: var overdue } && now - overdue.Since > patience)
+        while (_waiting.First is { Value: var overdue } && now - overdue.Since > budget / 3)
         {
             _waiting.RemoveFirst();
-            Shed(overdue, now);
+            Refuse(VictimOf(overdue), now);
         }
     }
 
-    private bool IsInSurge(MonotonicTime now) => _isSurge && now < _shedsUntil && now < _busyUntil;
-
-    private void Shed(Ticket waiting, MonotonicTime now)
+    private void Refuse(Ticket victim, MonotonicTime now)
     {
-        Ticket victim = VictimOf(waiting);
         _callers--;
         Remove(victim, TicketState.Refused, now);
         _decided.Enqueue(victim);
@@ -182,6 +177,7 @@ internal sealed class AdmissionRule(TimeSpan budget)
         for (LinkedListNode<Ticket>? place = _running.First; place is { Value: var ticket };)
         {
             place = place.Next;
+            ticket.Calls?.KeepsOthersWaiting = _length > 0;
             ticket.Since = ticket.Calls?.TakeActivity() == false ? ticket.Since : now;
             if (now - ticket.Since > LongestQuiet || now - ticket.Began > budget * 10)
             {

@@ -8,6 +8,7 @@ internal sealed class CallWatch
     private int _open;
     private bool _hasBegun;
     private Action? _onFirstCall;
+    private volatile bool _keepsOthersWaiting;
 
     public static CallWatch? Current
     {
@@ -18,6 +19,13 @@ internal sealed class CallWatch
     public Action? OnFirstCall
     {
         init => _onFirstCall = value;
+    }
+
+    /// <summary>Whether other requests wait for a turn, so that long work should go in short slices.</summary>
+    public bool KeepsOthersWaiting
+    {
+        get => _keepsOthersWaiting;
+        set => _keepsOthersWaiting = value;
     }
 
     /// <summary>For work that loads the cluster's machines between its calls too, as a query does.</summary>

@@ -29,7 +29,7 @@ internal sealed class AdmissionGate(TimeSpan budget, TimeProvider clock, Func<Ti
     {
         Pool.Poke();
         Ticket ticket = visit.Ticket = new Ticket(route.Queues, caller, visit.Calls);
-        TaskCompletionSource decided;
+        Task decided = Task.CompletedTask;
         lock (_gate)
         {
             _rule.Arrive(ticket, Now);
@@ -45,12 +45,17 @@ internal sealed class AdmissionGate(TimeSpan budget, TimeProvider clock, Func<Ti
                 return new(true);
             }
 
-            decided = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            ticket.Decided = () => decided.TrySetResult();
+            if (ticket.State == TicketState.Waiting)
+            {
+                var source = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                ticket.Decided = () => source.TrySetResult();
+                decided = source.Task;
+            }
+
             WakeDecided();
         }
 
-        return WaitAsync(visit, route, decided.Task, left);
+        return WaitAsync(visit, route, decided, left);
     }
 
     public void Leave(Visit visit)
@@ -99,7 +104,7 @@ internal sealed class AdmissionGate(TimeSpan budget, TimeProvider clock, Func<Ti
     {
         while (_rule.TakeDecided() is { } ticket)
         {
-            ticket.Decided!();
+            ticket.Decided?.Invoke();
         }
     }
 }

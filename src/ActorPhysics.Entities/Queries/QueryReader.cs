@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using ActorPhysics.Client.Overload;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
@@ -16,6 +17,9 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
 
     // A scan pays for every row that the shards send, and they fill its page together.
     private const int FirstScanRows = 8;
+
+    // Replicas and threads serve batches in their order, so short ones let other queries take turns.
+    private const int RowsInTurns = 100;
 
     private long _examined;
     private long _matched;
@@ -103,6 +107,7 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
         {
             cancellation.ThrowIfCancellationRequested();
             rows = Math.Min(rows, scan?.MaxBatchRows ?? EntityRequests.MaxPageRows);
+            rows = CallWatch.Current is { KeepsOthersWaiting: true } ? Math.Min(rows, RowsInTurns) : rows;
             long began = caller.Clock.GetTimestamp();
             OrderedSearch search = shared ?? await states.NewSearchAsync(gate, cancellation).ConfigureAwait(false);
             QueryBatch batch;

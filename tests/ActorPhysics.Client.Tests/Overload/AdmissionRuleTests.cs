@@ -119,6 +119,34 @@ public sealed class AdmissionRuleTests
     }
 
     [Fact]
+    public void Most_of_a_surge_is_refused_without_a_wait()
+    {
+        var route = new Route(() => _service.Work(0.2));
+        _service.Offer(route, perSecond: 20_000, 0, 5000, () => "one");
+
+        _service.Run();
+
+        int atOnce = route.Results.Count(each => each is { IsRefused: true, Queued: 0 });
+        Assert.InRange((double)atOnce / route.Refused, 0.8, 1);
+    }
+
+    [Fact]
+    public void A_request_hears_whether_others_wait_for_a_turn()
+    {
+        var rule = new AdmissionRule(AdmissionRule.DefaultBudget);
+        var route = new RouteQueues();
+        Ticket[] tickets = [.. Enumerable.Range(0, 100).Select(_ => new Ticket(route, "tenant", new CallWatch()))];
+        Array.ForEach(tickets, ticket => rule.Arrive(ticket, now: default));
+
+        rule.Review(now: default, wait: TimeSpan.Zero);
+        Assert.True(tickets[0].Calls!.KeepsOthersWaiting);
+
+        Array.ForEach(tickets[1..], ticket => rule.End(ticket, now: default));
+        rule.Review(now: default, wait: TimeSpan.Zero);
+        Assert.False(tickets[0].Calls!.KeepsOthersWaiting);
+    }
+
+    [Fact]
     public void The_queue_is_bounded()
     {
         var route = new Route(() => 1000);
