@@ -38,6 +38,7 @@ internal sealed class SimulatedNetwork
     /// <summary>Hears which object a message goes on as, which is another one where it crosses as bytes.</summary>
     public Action<LineMessage, LineMessage>? Carried { get; init; }
     public int Sent { get; private set; }
+    public int Posted { get; private set; }
     public int Dropped { get; private set; }
     public int Duplicated { get; private set; }
     public int Delivered { get; private set; }
@@ -74,6 +75,7 @@ internal sealed class SimulatedNetwork
     /// <summary>Carries what two nodes say to each other besides the messages of replicas, over the same link; it comes once or is lost.</summary>
     public void Post(int from, int to, TimeSpan departsAfter, Action arrive)
     {
+        Posted++;
         Link link = _links[from, to];
         if (link.Cuts > 0 || (!IsHealed && _random.Chance(_weather.DropsPerMillion + link.ExtraDropsPerMillion)))
         {

@@ -14,6 +14,9 @@ internal sealed class DiskCondition
     /// <summary>Prefetches of the state.</summary>
     public DiskGate Reads { get; } = new();
 
+    /// <summary>How many the journal has begun.</summary>
+    public long Syncs { get; set; }
+
     public bool FailsNextSync { get; set; }
 
     /// <summary>Acknowledges syncs that it did not carry out: outside of every failure model, to be declared.</summary>

@@ -100,6 +100,7 @@ internal sealed class SimulatedJournal(DiskCondition condition, EventQueue event
         }
 
         _syncing = true;
+        condition.Syncs++;
         foreach (Mounted stream in _streams)
         {
             stream.Covered = stream.Disk.Written;

@@ -14,12 +14,14 @@
 # "compare.sh shop" measures an order service with transactions beside PostgreSQL; see "compare.sh shop --help".
 # "compare.sh size" measures entities with gigabytes of data; see "compare.sh size --help".
 # "compare.sh trouble" measures surges, sick nodes and crashes; see "compare.sh trouble --help".
+# "compare.sh cost" measures what a request costs two builds; see "compare.sh cost --help".
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 [ "${1:-}" != service ] || exec "$here/service.sh" "${@:2}"
 [ "${1:-}" != shop ] || exec "$here/shop.sh" "${@:2}"
 [ "${1:-}" != size ] || exec "$here/size.sh" "${@:2}"
 [ "${1:-}" != trouble ] || exec "$here/trouble.sh" "${@:2}"
+[ "${1:-}" != cost ] || exec "$here/cost.sh" "${@:2}"
 . "$here/cluster.sh"
 . "$here/postgres.sh"
 rounds=3 seconds=4 clients="1 64 1000" systems="etcd dotnext kommander actorphysics akka-wal akka-sql" operations="write read"
@@ -30,7 +32,7 @@ while [ $# -gt 0 ]; do
     --rounds) rounds=$2 ;; --seconds) seconds=$2 ;; --clients) clients=$2 ;; --systems) systems=$2 ;;
     --operations) operations=$2 ;; --out) out=$2 ;; --work) work=$2 ;;
     --value-bytes) value_bytes=$2 ;; --keys) keys=$2 ;;
-    *) sed -n '2,16p' "$0" | cut -c3-; exit 2 ;;
+    *) sed -n '2,17p' "$0" | cut -c3-; exit 2 ;;
   esac
   shift 2
 done

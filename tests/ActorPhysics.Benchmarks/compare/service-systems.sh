@@ -1,4 +1,4 @@
-# Sourced by service.sh, shop.sh and size.sh: builds and starts each bank. Node N serves HTTP at port 510N, as in the template.
+# Sourced by the scripts that run services: builds and starts each bank. Node N serves HTTP at port 510N, as in the template.
 sources=$repository/tests/ActorPhysics.Peers
 
 http() { curl --no-progress-meter --fail --max-time 60 "$@"; }
@@ -37,7 +37,8 @@ build_orders() { # name, options of the template
   replace "$builds/$1/Program.cs" 'AddEntity<Account>("account")' \
     'AddEntity<Account>("account").AddEntity<Order>("order"); Checkout.Register(physics)'
   replace "$builds/$1/Program.cs" 'app.MapPost("/deposits"' 'Order.Map(app); Checkout.Map(app); app.MapPost("/deposits"'
-  replace "$builds/$1/Program.cs" 'app.UseActorPhysics()' 'FixedLimit.Use(app); app.UseActorPhysics()'
+  replace "$builds/$1/Program.cs" 'app.UseActorPhysics()' \
+    'FixedLimit.Use(app); CostProbe.Use(app); app.UseActorPhysics()'
   publish_template "$1"
 }
 build_entity() { build_orders entity; }

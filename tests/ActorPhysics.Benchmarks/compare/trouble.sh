@@ -14,6 +14,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/cluster.sh"
+. "$here/figures.sh"
 . "$here/service-systems.sh"
 builds=$repository/artifacts/service system=entity ports=5101,5102,5103 imported=0 helper=
 : "${BASELINE:=}" "${ROWS:=${BASELINE:+rate} calls transactions stall throttle import crash}" "${SECS:=8}" "${WARMUP:=40}" "${CLIENTS:=64}"
@@ -79,7 +80,6 @@ load() { ./http-load "$2" "$ACCOUNTS" 2 "$ports" "${@:3}" > "$1.requests"; } # n
 figure() { echo "| $1 | $2 | $3 | $4 |"; }
 ratio() { awk -v a="$1" -v b="$2" 'BEGIN { if (a == "-" || b + 0 == 0) print "-"; else printf "%.2f\n", a / b }'; }
 compare() { figure "$1" "$2" "$3" "$(ratio "$3" "$2")"; } # title, control, figure
-quantile() { sort -g | awk -v q="$1" '{ all[NR] = $1 } END { at = 1 + q * (NR - 1); print NR ? (all[int(at)] + all[NR - int(NR - at)]) / 2 : "-" }'; }
 
 # These take the name of a load, and the seconds between which its requests were due.
 between() { awk -v from="$2" -v to="$3" '$1 >= from && $1 < to' "$1.requests"; }
@@ -119,7 +119,6 @@ surge_once() { # name, operation, capacity, how many times that
   awk -v end=$end '($3 != 200 || $2 > 1000) && $1 - end > last { last = $1 - end } END { printf "%.1f\n", last }' \
     "$1.requests" >> "$1.normal"
 }
-spread() { echo "$(quantile 0.5 < "$1") ($(quantile 0 < "$1") to $(quantile 1 < "$1"))"; } # file
 compare_rounds() { # title, file of the control, file of the figure
   paste "$3" "$2" | while read -r own control; do ratio "$own" "$control"; done > "$3.ratios"
   figure "$1" "$(quantile 0.5 < "$2")" "$(quantile 0.5 < "$3")" "$(spread "$3.ratios")"

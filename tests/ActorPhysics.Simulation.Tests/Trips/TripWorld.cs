@@ -26,9 +26,9 @@ namespace ActorPhysics.Simulation.Tests.Trips;
 /// </summary>
 internal sealed class TripWorld(StagedWorld stage)
 {
-    public static readonly TimeSpan RoundTrip = TimeSpan.FromMilliseconds(10);
+    public const int Size = 3;
 
-    private const int Size = 3;
+    public static readonly TimeSpan RoundTrip = TimeSpan.FromMilliseconds(10);
 
     private int _lastId;
 
