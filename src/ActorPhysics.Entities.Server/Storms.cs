@@ -31,10 +31,13 @@ internal sealed class Storms
         return postponed;
     }
 
-    public IEnumerable<NodeProblem> FindProblems(MonotonicTime now) =>
-        from type in _heldAt.Where(each => now - each.Value < Memory).Select(each => each.Key)
-            .Order(StringComparer.Ordinal)
-        let text = $"Entities of '{type}' have multiplied messages faster than those were handled, and are slowed "
-            + $"down. If that goes on, 'actorphysics outbox pause --messages-to {type}' stops them."
-        select new NodeProblem(text, BlocksReadiness: false) { OfEntities = text };
+    public IEnumerable<NodeProblem> FindProblems(MonotonicTime now)
+    {
+        string[] types = [.. _heldAt.Where(each => now - each.Value < Memory).Select(each => each.Key)];
+        Array.Sort(types, StringComparer.Ordinal);
+        string text = $"Entities of '{string.Join("', '", types)}' have multiplied messages faster than those were "
+            + "handled, and are slowed down. If that goes on, "
+            + $"'actorphysics outbox pause --messages-to {string.Join(' ', types)}' stops them.";
+        return types is [] ? [] : [new NodeProblem(text, BlocksReadiness: false) { OfEntities = text }];
+    }
 }

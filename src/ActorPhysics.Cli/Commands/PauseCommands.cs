@@ -33,39 +33,51 @@ internal static class PauseCommands
         var destination = new Argument<string?>("destination") { Description = "Only this destination.", Arity = ArgumentArity.ZeroOrOne };
         var timers = new Option<bool>("--timers") { Description = "Only the timers of entities." };
         var all = new Option<bool>("--all") { Description = "All destinations and timers." };
-        var messagesTo = new Option<string?>("--messages-to")
+        var messagesTo = new Option<string[]>("--messages-to")
         {
-            Description = "Only the messages and answers to the entities of this type.",
+            Description = "Only the messages and answers to the entities of these types.",
+            AllowMultipleArgumentsPerToken = true,
         };
         var command = new Command(name, description) { destination, timers, messagesTo, all };
         command.SetAction(async (parsed, cancellation) =>
         {
-            string? mark = parsed.GetValue(messagesTo) is [_, ..] type ? MessagePauses.MarkOf(type) : null;
+            string[] types = [.. (parsed.GetValue(messagesTo) ?? []).Where(type => type.Length > 0)];
             bool[] choices =
             [
                 parsed.GetValue(destination) is not null,
                 parsed.GetValue(timers),
-                mark is not null,
+                types is not [],
                 parsed.GetValue(all),
             ];
-            var control = new SetPaused(
-                parsed.GetValue(timers) ? OwedQueues.Timers : mark ?? parsed.GetValue(destination), isPause);
+            SetPaused[] controls = types is []
+                ? [new SetPaused(parsed.GetValue(timers) ? OwedQueues.Timers : parsed.GetValue(destination), isPause)]
+                : Array.ConvertAll(types, type => new SetPaused(MessagePauses.MarkOf(type), isPause));
 
             // A shell turns an unquoted $timers into nothing, which must not mean everything.
-            if ((choices.Count(isGiven => isGiven) != 1 ? NoChoice : control.Mistake) is { } mistake)
+            string? mistake = choices.Count(isGiven => isGiven) != 1
+                ? NoChoice
+                : controls.Select(control => control.Mistake).FirstOrDefault(each => each is not null);
+            if (mistake is not null)
             {
                 throw new ArgumentException(mistake);
             }
 
             await using ActorPhysicsClient client = await scope.Access.ConnectAsync(parsed, cancellation).ConfigureAwait(false);
-            if (isPause && parsed.GetValue(messagesTo) is { } paused)
+            foreach (string paused in isPause ? types : [])
             {
                 // With a misspelt type, the operator would take a storm for stopped.
                 EntityClient entities = EntityClient.Remote(client);
                 await entities.RequireKnownAsync(entities.Types.Require(paused), cancellation).ConfigureAwait(false);
             }
 
-            return await RunAsync(scope, client, parsed, control, cancellation).ConfigureAwait(false);
+            int code = ExitCodes.Done;
+            foreach (SetPaused control in controls)
+            {
+                int own = await RunAsync(scope, client, parsed, control, cancellation).ConfigureAwait(false);
+                code = Math.Max(code, own);
+            }
+
+            return code;
         });
         return command;
     }

@@ -13,6 +13,7 @@ internal sealed class AdmissionRule(TimeSpan budget)
     private const int FirstLimit = 4;
     private const int SharedCommit = 64;
     private const int ShortQueue = 256;
+    private const int FewWaiting = 16;
 
     // Each waiting request holds a connection, and new ones cost more than refusals.
     private const int QueueInSurge = 64;
@@ -151,7 +152,9 @@ internal sealed class AdmissionRule(TimeSpan budget)
     /// <summary>Each overdue request causes one refusal, in the longest queue.</summary>
     private void RefuseOverdue(MonotonicTime now)
     {
-        while (_waiting.First is { Value: var overdue } && now - overdue.Since > budget / 3)
+        // Among a few requests, the longest queue need not be that of the flood.
+        while (_waiting.First is { Value: var overdue }
+            && now - overdue.Since > (_length > FewWaiting ? budget / 3 : budget * 2))
         {
             _waiting.RemoveFirst();
             Refuse(VictimOf(overdue), now);

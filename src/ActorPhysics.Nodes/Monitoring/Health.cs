@@ -102,7 +102,9 @@ public sealed class Health
             .. answers.SelectMany(Shortages),
             .. answers.SelectMany(Splits),
             .. answers.SelectMany(status => NodeProblems(status, HealthLevel.Degraded))
-                .DistinctBy(problem => (problem.Description, IsOfCluster(problem) ? default : problem.Node)),
+                .DistinctBy(problem => (
+                    problem.Description,
+                    IsOfCluster(problem) || problem.Kind == ProblemKind.Entities ? default : problem.Node)),
             .. Divergences(replicas),
             .. Warnings(replicas),
             .. answers.SelectMany(status => Starting(status, HealthLevel.Degraded)),

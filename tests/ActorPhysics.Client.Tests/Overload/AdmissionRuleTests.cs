@@ -119,6 +119,20 @@ public sealed class AdmissionRuleTests
     }
 
     [Fact]
+    public void A_light_tenant_is_served_beside_a_thin_flood_of_very_costly_requests()
+    {
+        var service = new ModelService { OthersWait = 100 };
+        var route = new Route(() => 1800);
+        service.Offer(route, perSecond: 8, 0, 40_000, () => "large");
+        service.Offer(route, perSecond: 0.4, 0, 40_000, () => "small");
+
+        service.Run();
+
+        Assert.InRange(route.Refused, 100, 320);
+        Assert.DoesNotContain(route.Results, each => each.Caller == "small" && each.IsRefused);
+    }
+
+    [Fact]
     public void Most_of_a_surge_is_refused_without_a_wait()
     {
         var route = new Route(() => _service.Work(0.2));

@@ -36,7 +36,9 @@ public sealed class StormTests
         await TellReadersAsync(times: 1);
 
         Assert.NotEqual(0, (await cluster.RunAsync("outbox", "pause", "--messages-to", "membr")).ExitCode);
-        await cluster.SucceedsAsync("outbox", "pause", "--messages-to", "member");
+        string paused = await cluster.SucceedsAsync("outbox", "pause", "--messages-to", "reader", "member");
+        Assert.Contains("paused the messages to 'reader'", paused);
+        await cluster.SucceedsAsync("outbox", "resume", "--messages-to", "reader");
         Assert.Contains("paused: messages to 'member'", (await cluster.RunAsync("outbox")).Output);
         await cluster.SucceedsAsync("outbox", "pause", "--all");
         await entities.Get<Reader>("x").AskAsync(new Invite("y"));
