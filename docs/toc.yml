@@ -105,6 +105,7 @@
     - { name: Stored formats, href: formats.md }
     - { name: Measurements, href: performance/README.md }
     - { name: Measurements under trouble, href: performance/trouble.md }
+    - { name: What features cost, href: performance/costs.md }
     - { name: Glossary, href: reference/GLOSSARY.md }
 - name: Design
   items:
