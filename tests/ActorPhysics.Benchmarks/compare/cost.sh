@@ -2,7 +2,7 @@
 # compare.sh cost: what a request costs two builds of the template's service. Both run at the same time and at one
 # fixed rate, so they share the machine's noise. Prints a Markdown table. Variables, with their defaults:
 #   SERVICE, BASELINE          Folders with the program Service. Both are the last build of "compare.sh service".
-#   LOADS="deposits:300 totals-50:600"    Operations of that script, and the requests a second that each build gets.
+#   LOADS="deposits:80 totals-50:300"    Operations of that script, and the requests a second that each build gets.
 #   ROUNDS=6 SECS=6 WARMUP=40  The warm-up's seconds are those of each load.
 #   PLANT                      A percentage. Each load is measured again, with so much CPU time added to SERVICE.
 # Needs root, gcc, jq, curl and iproute2. The data lies in TMPDIR. See docs/performance/costs.md.
@@ -12,7 +12,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/figures.sh"
 . "$here/service-systems.sh"
 built=$repository/artifacts/service/entity/deploy/app system=entity keys=1000
-: "${SERVICE:=$built}" "${BASELINE:=$built}" "${LOADS:=deposits:300 totals-50:600}"
+: "${SERVICE:=$built}" "${BASELINE:=$built}" "${LOADS:=deposits:80 totals-50:300}"
 : "${ROUNDS:=6}" "${SECS:=6}" "${WARMUP:=40}" "${PLANT:=}"
 export LC_ALL=C
 
