@@ -8,7 +8,8 @@ public static class CostProbe
     public static void Use(WebApplication app)
     {
         app.MapGet("/allocated", () => GC.GetTotalAllocatedBytes());
-        app.MapPost("/planted/{microseconds}", (double microseconds) => _planted = TimeSpan.FromMicroseconds(microseconds));
+        app.MapPost("/planted/{microseconds}", (double microseconds) =>
+            _planted = TimeSpan.FromMicroseconds(microseconds));
         app.Use(next => http =>
         {
             long began = Stopwatch.GetTimestamp();

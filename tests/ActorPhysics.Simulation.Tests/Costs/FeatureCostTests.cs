@@ -143,7 +143,8 @@ public sealed class FeatureCostTests
 
         public Cost Create(string batch, int count)
         {
-            PartState[] parts = [.. Enumerable.Range(0, count).Select(n => new PartState { Batch = batch, Number = n })];
+            PartState[] parts =
+                [.. Enumerable.Range(0, count).Select(n => new PartState { Batch = batch, Number = n })];
             Cost cost = CostOf(() => Parts.CreateAllAsync(parts, part => $"{batch}-{part.Number}"));
             Assert.Equal(count, world.Await(() => PartsOf(batch).CountAsync()));
             return cost;

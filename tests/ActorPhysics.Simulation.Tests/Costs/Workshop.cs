@@ -84,7 +84,8 @@ internal static class Workshop
 
         public void Handle(Forget _) => this.Erase();
 
-        private static void Repeat(int count, Action<int> action) => Enumerable.Range(0, count).ToList().ForEach(action);
+        private static void Repeat(int count, Action<int> action) =>
+            Enumerable.Range(0, count).ToList().ForEach(action);
     }
 
     internal sealed class PartState
