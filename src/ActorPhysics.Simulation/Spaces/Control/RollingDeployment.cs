@@ -13,8 +13,8 @@ internal sealed class RollingDeployment(SpaceRun run, TimeSpan at, SeededRandom 
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    // Long enough for the sweep of entities to begin.
-    private static readonly TimeSpan Observation = TimeSpan.FromSeconds(4);
+    // A new leader's sweep looks every 2 s. Its first look indexes the stamps, and a later one rewrites the states.
+    private static readonly TimeSpan Observation = TimeSpan.FromSeconds(7);
 
     private readonly Queue<SimulatedNode> _left = new(run.InService);
     private readonly Tally _tally = new();
