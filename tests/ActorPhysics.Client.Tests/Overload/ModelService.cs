@@ -9,6 +9,9 @@ internal sealed class ModelService
     private const double PatienceMs = 2000;
     private const double CallTimeoutMs = 10_000;
 
+    // Otherwise a caller who asks again after a refusal would stop the clock.
+    private const double RefusalMs = 10;
+
     // A request meets several queues, and the signal is the wait at one.
     private const double QueuesPerRequest = 6;
 
@@ -117,7 +120,7 @@ internal sealed class ModelService
             bool isRefused = ticket.State == TicketState.Refused;
 
             // An endpoint goes on after its caller has left.
-            double took = isRefused || left == 0 ? 0 : Math.Min(route.Serve(), CallTimeoutMs);
+            double took = isRefused || left == 0 ? RefusalMs : Math.Min(route.Serve(), CallTimeoutMs);
             At(Now + took, () =>
             {
                 route.Results.Add(new Result(caller, asked, queued, Now - asked, isRefused, !isRefused && took < left));
