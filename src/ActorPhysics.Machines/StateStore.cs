@@ -26,16 +26,17 @@ public sealed class StateStore : IRevised
     private readonly IStoreTable? _table;
     private readonly IDisposable? _lease;
 
-    // Changes that are not on disk. A null value hides a key that is.
-    private CowTree<byte[]?> _recent;
+    // A fork has none, because other threads read it.
+    private readonly DiskCache? _cache;
+
+    // Changes that are not on disk.
+    private CowTree<Change> _recent;
     private long _recentBytes;
+    private long _period = 1;
     private bool _hasRecentDeletions;
 
     // New keys on their way to the disk, beneath _recent. They are written by themselves, so that keys which change again and again stay in memory.
     private AddedEntries? _added;
-
-    // Dropped whenever the disk changes. A fork has none, because other threads read it.
-    private RecentReads? _reads;
 
     // Those of the recent changes that were given to another thread.
     private FrozenChanges? _frozen;
@@ -44,12 +45,19 @@ public sealed class StateStore : IRevised
     public StateStore() => _recent = new();
 
     internal StateStore(IStoreTable table, long count, long sizeBytes)
-        : this() => (_disk, _table, Count, SizeBytes) = (table, table, count, sizeBytes);
+        : this()
+    {
+        _table = table;
+        _disk = _cache = new DiskCache(table);
+        Count = count;
+        SizeBytes = sizeBytes;
+    }
 
     private StateStore(StateStore origin)
     {
         _disk = origin._disk?.Freeze(out _lease);
         Hidden = origin.Hidden;
+        _period = origin._period;
         (_recent, Count, SizeBytes) = (origin.AllChanges().Fork(), origin.Count, origin.SizeBytes);
     }
 
@@ -181,8 +189,14 @@ public sealed class StateStore : IRevised
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyBytes, nameof(key));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, MaxValueBytes, nameof(value));
-        bool wasRecent = _recent.Exchange(key, value, out byte[]? recent);
-        byte[]? former = wasRecent ? recent : FindOlder(key);
+        ref Change change = ref _recent.FindOrAdd(key, out bool wasRecent);
+        byte[]? former = change.Value;
+        change = change with { Value = value };
+        if (!wasRecent && (former = FindOlder(key)) is null)
+        {
+            change = new Change(value, NewIn: _period);
+        }
+
         Count += former is null ? 1 : 0;
         SizeBytes += value.Length + (former is null ? key.Length : -former.Length);
         OnChanged(value.Length + (wasRecent ? -(former?.Length ?? 0) : key.Length + ChangeOverheadBytes));
@@ -216,19 +230,23 @@ public sealed class StateStore : IRevised
     internal void Remove(ReadOnlySpan<byte> key, int valueBytes)
     {
         byte[]? former = Observer is null ? null : FindAny(key);
-        if (_disk is null)
+        int recentBytes = key.Length + ChangeOverheadBytes;
+
+        // Most rows of a queue leave before they reach the disk, which then never hears of them.
+        if (_disk is null || (_recent.TryGet(key, out Change change) && change.NewIn == _period))
         {
             _recent.Remove(key);
+            recentBytes = -(recentBytes + valueBytes);
         }
         else
         {
-            _recent.Set(key, null);
+            _recent.Set(key, default);
             _hasRecentDeletions = true;
         }
 
         Count--;
         SizeBytes -= key.Length + valueBytes;
-        OnChanged(key.Length + ChangeOverheadBytes);
+        OnChanged(recentBytes);
         Observer?.OnChanged(key, former, value: null);
     }
 
@@ -252,14 +270,20 @@ public sealed class StateStore : IRevised
     {
         DropWritten();
         WriteAdded();
+        _period++;
         if (_table is not null && _recent.Count > 0 && _table.TryWrite(CopyRecentTo))
         {
-            ClearRecent();
+            ClearRecent(written: _recent);
         }
     }
 
     /// <summary>All changes that wait, for another thread to write; null if there are none.</summary>
-    internal FrozenChanges? FreezeChanges() => _frozen = AllChanges().Count == 0 ? null : new FrozenChanges(_recent.Fork());
+    internal FrozenChanges? FreezeChanges()
+    {
+        _frozen = AllChanges().Count == 0 ? null : new FrozenChanges(_recent.Fork());
+        _period++;
+        return _frozen;
+    }
 
     /// <summary>Ends a fork before the garbage collector does.</summary>
     internal void Release() => _lease?.Dispose();
@@ -271,13 +295,12 @@ public sealed class StateStore : IRevised
     internal byte[]? FindAny(ReadOnlySpan<byte> key)
     {
         RowsRead++;
-        return _recent.TryGet(key, out byte[]? recent) ? recent : FindOlder(key);
+        return _recent.TryGet(key, out Change recent) ? recent.Value : FindOlder(key);
     }
 
     private byte[]? Find(ReadOnlySpan<byte> key) => FindAny(key) is { } value && Hidden?.Contains(key) != true ? value : null;
 
-    private byte[]? FindOlder(ReadOnlySpan<byte> key) =>
-        _added?.Find(key) ?? (_table is null ? _disk?.Get(key) : (_reads ??= new RecentReads()).Get(_table, key));
+    private byte[]? FindOlder(ReadOnlySpan<byte> key) => _added?.Find(key) ?? _disk?.Get(key);
 
     private void CopyRecentTo(IStoreWriter writer) => FrozenChanges.Copy(_recent, writer);
 
@@ -289,26 +312,31 @@ public sealed class StateStore : IRevised
             return;
         }
 
-        CowTree<byte[]?> all = _recent;
-        ClearRecent();
-        for (CowTreeCursor<byte[]?> change = all.Scan(default); change.MoveNext();)
+        CowTree<Change> all = _recent;
+        ClearRecent(written.Changes);
+        for (CowTreeCursor<Change> change = all.Scan(default); change.MoveNext();)
         {
-            if (!written.Contains(change.Key, change.Value))
+            byte[]? value = change.Value.Value;
+            if (!written.Contains(change.Key, value))
             {
                 _recent.Set(change.Key, change.Value);
-                _recentBytes += change.Key.Length + (change.Value?.Length ?? 0) + ChangeOverheadBytes;
-                _hasRecentDeletions |= change.Value is null;
+                _recentBytes += change.Key.Length + (value?.Length ?? 0) + ChangeOverheadBytes;
+                _hasRecentDeletions |= value is null;
             }
         }
     }
 
-    private void ClearRecent()
+    private void ClearRecent(CowTree<Change> written)
     {
+        for (CowTreeCursor<Change> change = written.Scan(default); change.MoveNext();)
+        {
+            _cache!.OnWritten(change.Key, change.Value.Value);
+        }
+
         _recent = new();
         _recentBytes = 0;
         _hasRecentDeletions = false;
         _frozen = null;
-        _reads = null;
     }
 
     private void WriteAdded()
@@ -318,15 +346,15 @@ public sealed class StateStore : IRevised
             return;
         }
 
-        _reads = null;
         if (_table!.TryWrite(writer => added.CopyTo(writer.Put)))
         {
+            added.CopyTo(_cache!.OnAdded);
             _added = null;
             added.Release();
         }
         else
         {
-            AllChanges();
+            MergeAdded(mayBeOnDisk: true);
         }
     }
 
@@ -343,24 +371,39 @@ public sealed class StateStore : IRevised
         if (_recent.Count > 0 && _recentBytes >= _table.BatchBytes)
         {
             _table.Write(CopyRecentTo);
-            ClearRecent();
+            ClearRecent(written: _recent);
         }
     }
 
     /// <summary>Moves the added keys among the recent changes, for a reader that needs all of them in one tree.</summary>
-    private CowTree<byte[]?> AllChanges()
+    private CowTree<Change> AllChanges()
     {
-        _added?.CopyTo((key, value) =>
+        if (_added is not null)
         {
-            if (!_recent.TryGet(key, out _))
+            MergeAdded(mayBeOnDisk: false);
+        }
+
+        return _recent;
+    }
+
+    private void MergeAdded(bool mayBeOnDisk)
+    {
+        _added!.CopyTo((key, value) =>
+        {
+            ref Change change = ref _recent.FindOrAdd(key, out bool isChanged);
+            change = new Change(isChanged ? change.Value : value.ToArray(), NewIn: mayBeOnDisk ? 0 : _period);
+            if (change.Value is null && !mayBeOnDisk)
             {
-                _recent.Set(key, value.ToArray());
+                _recent.Remove(key);
+                _recentBytes -= key.Length + ChangeOverheadBytes;
+            }
+            else if (!isChanged)
+            {
                 _recentBytes += key.Length + value.Length + ChangeOverheadBytes;
             }
         });
-        _added?.Release();
+        _added.Release();
         _added = null;
-        return _recent;
     }
 
     private void OnChanged(int bytes)

@@ -13,11 +13,11 @@ public sealed class StoreCursor
     private readonly StateStore _store;
     private readonly long _revision;
     private readonly byte[] _to;
-    private readonly CowTree<byte[]?> _changes;
+    private readonly CowTree<Change> _changes;
     private readonly HiddenRows? _hidden;
     private readonly List<StoreEntry> _page = [];
 
-    private CowTreeCursor<byte[]?> _recent;
+    private CowTreeCursor<Change> _recent;
     private bool _hasRecent;
 
     // Null once the last page is read. Reading in pages leaves no native iterator to dispose.
@@ -33,7 +33,7 @@ public sealed class StoreCursor
 
     internal StoreCursor(
         StateStore store,
-        CowTree<byte[]?> recent,
+        CowTree<Change> recent,
         IStoreView? disk,
         ReadOnlySpan<byte> from,
         ReadOnlySpan<byte> to,
@@ -50,7 +50,7 @@ public sealed class StoreCursor
 
     public ReadOnlySpan<byte> Key => _order <= 0 ? _recent.Key : _page[_place].Key;
 
-    public ReadOnlySpan<byte> Value => _order <= 0 ? _recent.Value : _page[_place].Value;
+    public ReadOnlySpan<byte> Value => _order <= 0 ? _recent.Value.Value : _page[_place].Value;
 
     /// <summary>Whether <see cref="MoveNextOrPause"/> has stopped at a hidden row, whose key says how far the scan has come.</summary>
     internal bool IsPaused { get; private set; }
@@ -135,7 +135,7 @@ public sealed class StoreCursor
             _store.RowsRead++;
             _order = !hasStored ? -1 : !_hasRecent ? 1 : _recent.Key.SequenceCompareTo(_page[_place].Key);
         }
-        while (_order <= 0 && _recent.Value is null);
+        while (_order <= 0 && _recent.Value.Value is null);
 
         return true;
     }

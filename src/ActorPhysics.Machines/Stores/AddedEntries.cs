@@ -76,6 +76,7 @@ internal sealed class AddedEntries : IEqualityComparer<AddedEntries.Entry>, IAlt
                 ulong[] heads = ArrayPool<ulong>.Shared.Rent(entries.Length);
                 Sort(entries, heads, MaxHeadPasses);
                 ArrayPool<ulong>.Shared.Return(heads);
+                kind.IsSorted = true;
             }
 
             foreach (Entry entry in entries)

@@ -64,15 +64,7 @@ internal sealed class CowTree<TValue>
     }
 
     /// <summary>Adds or replaces. Full nodes on the way down are split, so that a split below always finds room above.</summary>
-    public void Set(ReadOnlySpan<byte> key, TValue value) => Exchange(key, value, out _);
-
-    /// <summary>As <see cref="Set"/>; true when it replaced a value.</summary>
-    public bool Exchange(ReadOnlySpan<byte> key, TValue value, out TValue former)
-    {
-        ref TValue slot = ref FindOrAdd(key, out bool exists);
-        (former, slot) = (slot, value);
-        return exists;
-    }
+    public void Set(ReadOnlySpan<byte> key, TValue value) => FindOrAdd(key, out _) = value;
 
     /// <summary>The value's place, which no capture shares. A new key has the default value.</summary>
     public ref TValue FindOrAdd(ReadOnlySpan<byte> key, out bool exists)

@@ -3,18 +3,20 @@ namespace ActorPhysics.Machines.Stores;
 /// <summary>
 /// Changes that another thread writes, because the database has stalled. Their store keeps them until that is done, so no reader sees a part.
 /// </summary>
-/// <param name="changes">Nobody changes this tree. A null value is a deletion.</param>
-internal sealed class FrozenChanges(CowTree<byte[]?> changes)
+/// <param name="changes">Nobody changes this tree.</param>
+internal sealed class FrozenChanges(CowTree<Change> changes)
 {
     private volatile bool _areWritten;
 
     public bool AreWritten => _areWritten;
 
-    public static void Copy(CowTree<byte[]?> changes, IStoreWriter writer)
+    public CowTree<Change> Changes => changes;
+
+    public static void Copy(CowTree<Change> changes, IStoreWriter writer)
     {
-        for (CowTreeCursor<byte[]?> change = changes.Scan(default); change.MoveNext();)
+        for (CowTreeCursor<Change> change = changes.Scan(default); change.MoveNext();)
         {
-            if (change.Value is { } value)
+            if (change.Value.Value is { } value)
             {
                 writer.Put(change.Key, value);
             }
@@ -25,11 +27,12 @@ internal sealed class FrozenChanges(CowTree<byte[]?> changes)
         }
     }
 
-    public void WriteTo(IEmbeddedDatabase database, byte table)
+    public void WriteBy(Action<Action<IStoreWriter>> write)
     {
-        database.Write(table, writer => Copy(changes, writer));
+        write(writer => Copy(changes, writer));
         _areWritten = true;
     }
 
-    public bool Contains(ReadOnlySpan<byte> key, byte[]? value) => changes.TryGet(key, out byte[]? frozen) && ReferenceEquals(frozen, value);
+    public bool Contains(ReadOnlySpan<byte> key, byte[]? value) =>
+        changes.TryGet(key, out Change frozen) && ReferenceEquals(frozen.Value, value);
 }

@@ -3,34 +3,54 @@ using System.IO.Hashing;
 namespace ActorPhysics.Machines.Stores;
 
 /// <summary>
-/// The last values that a store has read from its disk. Most changes read their key first, and a store needs the former value for its counts.
+/// The last values that a store has read from its disk, and the keys that it has missed. Most changes read their key
+/// first, and a store needs the former value for its counts.
 /// </summary>
 internal sealed class RecentReads
 {
-    private const int Slots = 128;
+    private const int FirstSlots = 128;
+    private const int MaxSlots = 8192;
     private const int MaxBytes = 1024 * 1024;
 
-    private readonly (byte[]? Key, byte[]? Value)[] _slots = new (byte[]?, byte[]?)[Slots];
+    private (byte[]? Key, byte[]? Value)[] _slots = new (byte[]?, byte[]?)[FirstSlots];
     private long _bytes;
+    private int _added;
 
-    public byte[]? Get(IStoreView disk, ReadOnlySpan<byte> key)
+    /// <param name="value">Null if the key is known to be absent.</param>
+    public bool TryGet(ReadOnlySpan<byte> key, out byte[]? value)
     {
-        ref (byte[]? Key, byte[]? Value) slot = ref _slots[XxHash3.HashToUInt64(key) % Slots];
-        if (slot.Key is not null && key.SequenceEqual(slot.Key))
+        (byte[]? known, value) = SlotOf(key);
+        return known is not null && key.SequenceEqual(known);
+    }
+
+    public void Add(ReadOnlySpan<byte> key, byte[]? value)
+    {
+        // Only a busy store gets many slots, since a node may have thousands of idle ones.
+        if (_slots.Length < MaxSlots && ++_added > 8 * _slots.Length)
         {
-            return slot.Value;
+            _slots = new (byte[]?, byte[]?)[4 * _slots.Length];
+            _bytes = 0;
         }
 
-        byte[]? value = disk.Get(key);
+        ref (byte[]? Key, byte[]? Value) slot = ref SlotOf(key);
+        _bytes -= (slot.Key?.Length ?? 0) + (slot.Value?.Length ?? 0);
+        slot = default;
         long bytes = (long)key.Length + (value?.Length ?? 0);
-        _bytes += bytes - (slot.Key?.Length ?? 0) - (slot.Value?.Length ?? 0);
-        if (_bytes > MaxBytes)
+        if (bytes > MaxBytes)
+        {
+            return;
+        }
+
+        if (_bytes + bytes > MaxBytes)
         {
             Array.Clear(_slots);
-            _bytes = bytes > MaxBytes ? 0 : bytes;
+            _bytes = 0;
         }
 
-        slot = bytes > MaxBytes ? default : (key.ToArray(), value);
-        return value;
+        slot = (key.ToArray(), value);
+        _bytes += bytes;
     }
+
+    private ref (byte[]? Key, byte[]? Value) SlotOf(ReadOnlySpan<byte> key) =>
+        ref _slots[XxHash3.HashToUInt64(key) & (ulong)(_slots.Length - 1)];
 }

@@ -154,7 +154,7 @@ internal sealed class StateDatabase : IDisposable
         {
             if (table.FreezeChanges() is { } changes)
             {
-                Defer(() => WriteBlocking(() => changes.WriteTo(Sound, (byte)number)));
+                Defer(() => WriteBlocking(() => changes.WriteBy(write => Sound.Write((byte)number, write))));
             }
         }
     }
