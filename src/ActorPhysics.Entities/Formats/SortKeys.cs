@@ -58,11 +58,15 @@ internal static class SortKeys
         }
 
         byte[] key = [];
-        foreach ((SortKind kind, string member) in MembersOf(index))
+        ReadOnlySpan<byte> name = Encoding.UTF8.GetBytes(index);
+        foreach (Range place in name.Split((byte)EntityRequests.OrderedMark))
         {
-            byte[] part = OfMember(kind, state, Encoding.UTF8.GetBytes(member));
-            hasNull |= part is [NullMark];
-            key = [.. key, .. part];
+            if (name[place] is [var kind, .. var member])
+            {
+                byte[] part = OfMember((SortKind)kind, state, member);
+                hasNull |= part is [NullMark];
+                key = key is [] ? part : [.. key, .. part];
+            }
         }
 
         return key;

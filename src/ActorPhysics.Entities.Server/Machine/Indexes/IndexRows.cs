@@ -75,6 +75,7 @@ internal static class IndexRows
             bytes += row.HasEdits ? row.State.Length : 0;
         }
 
+        // Only a step that finds no state completes the index.
         index.BuildFrom = rows is [.., var last] ? ByteString.CopyFrom([.. last.Entity, 0]) : ByteString.Empty;
         foreach ((byte[] entity, ByteString state) in rows)
         {
@@ -115,7 +116,7 @@ internal static class IndexRows
 
         if (SortKeys.IsOrdered(index.Member))
         {
-            OrderedRows.Update(tables, index.Member, entity, before, after);
+            OrderedRows.Update(tables, index, entity, before, after);
             return;
         }
 

@@ -20,10 +20,12 @@ internal static class OrderedRows
 
     private const int MaxOutdatedPassed = 2048;
 
-    public static void Update(EntityTables tables, string index, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    public static void Update(
+        EntityTables tables, IndexRow index, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> before,
+        ReadOnlySpan<byte> after)
     {
-        byte[]? old = SortKeys.Of(index, before, out _);
-        byte[]? current = SortKeys.Of(index, after, out _);
+        byte[]? old = SortKeys.Of(index.Member, before, out _);
+        byte[]? current = SortKeys.Of(index.Member, after, out _);
         if (old.AsSpan().SequenceEqual(current))
         {
             return;
@@ -93,20 +95,25 @@ internal static class OrderedRows
 
     /// <param name="owner">The type, or a scope.</param>
     private static void Move(
-        EntityTables tables, string index, ReadOnlySpan<byte> owner, ReadOnlySpan<byte> entity, byte[]? old,
+        EntityTables tables, IndexRow index, ReadOnlySpan<byte> owner, ReadOnlySpan<byte> entity, byte[]? old,
         byte[]? current)
     {
         foreach (bool isDescending in (ReadOnlySpan<bool>)[false, true])
         {
-            byte[] head = HeadOf(index, owner, isDescending);
+            byte[] head = HeadOf(index.Member, owner, isDescending);
             if (old is not null)
             {
                 tables.Store.Delete(KeyOf(head, old, entity, isDescending));
             }
 
-            if (current is not null)
+            // An entity has no rows but those of its state. Only a build can meet a state that has them already.
+            if (current is not null && !index.BuildFrom.IsEmpty)
             {
                 tables.Store.Put(KeyOf(head, current, entity, isDescending), []);
+            }
+            else if (current is not null)
+            {
+                tables.Store.Add(KeyOf(head, current, entity, isDescending), []);
             }
         }
     }
