@@ -11,6 +11,9 @@ internal abstract class FeedCheck(FeedSource source)
     /// <summary>Whether the anchors cover all that the reader has learned. A position in a gap between epochs then shows no loss of that.</summary>
     public virtual bool AnchorsSuffice => false;
 
+    /// <summary>What another reader has confirmed. Its founding holds under the same circumstances.</summary>
+    public FeedHistory Known { get; init; } = FeedHistory.Unknown;
+
     protected FeedSource Source => source;
 
     /// <summary>Null if the reader makes nothing of the entry.</summary>
@@ -31,7 +34,9 @@ internal abstract class FeedCheck(FeedSource source)
             return history;
         }
 
-        FeedFounding? founding = await ReadFoundingAsync(clocks[0].Range, cancellation).ConfigureAwait(false);
+        FeedFounding? founding = Known.CheckedUnder == circumstances
+            ? Known.Founding
+            : await ReadFoundingAsync(clocks[0].Range, cancellation).ConfigureAwait(false);
         if (AreRivals(history.Founding, founding))
         {
             return null;

@@ -40,6 +40,9 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
     /// <summary>Is called once if the offset has a clock that its shard never showed, with the last clock before it that the shard did show.</summary>
     public Action<ulong>? OnLostOffset { get; init; }
 
+    /// <summary>The pass that has begun last.</summary>
+    public PassStart Pass => new(_clocks, _history);
+
     public async Task<FeedOffset> FindEndAsync(CancellationToken cancellation)
     {
         await BeginPassAsync(cancellation).ConfigureAwait(false);
@@ -109,6 +112,20 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
             clocks = await AskAsync(source.Range, new StreamRequest { ReadClock = true }, cancellation).ConfigureAwait(false);
         }
 
+        await BeginPassAsync(clocks, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Begins a pass that reaches at least as far as another reader's. It may end before the present.</summary>
+    public Task BeginPassAsync(PassStart other, CancellationToken cancellation)
+    {
+        ShardReply[] clocks = [.. other.Clocks.Select(shard => shard.BorrowFor(source.Range)).OfType<ShardReply>()];
+        bool isCovered = clocks is [var first, ..] && first.Range.From == source.Range.From
+            && clocks[^1].Range.To == source.Range.To;
+        return isCovered ? BeginPassAsync(clocks, cancellation) : BeginPassAsync(cancellation);
+    }
+
+    private async Task BeginPassAsync(ShardReply[] clocks, CancellationToken cancellation)
+    {
         _kind = (await source.Space.KnownMapAsync(source.Timeout, cancellation).ConfigureAwait(false)).Kind;
         if (!_cursors[0].Range.Fits(_kind))
         {
@@ -226,26 +243,6 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         if (NeedsOneShard && _cursors.Length > 1)
         {
             throw new NotSupportedException($"Sequence offsets need one shard, and the space '{source.Space.Space}' has {_cursors.Length}. Merge them, or use vector offsets.");
-        }
-    }
-
-    private sealed record ShardReply(ShardAnswer Answer, byte[] Query, StreamReply Reply)
-    {
-        public KeyRange Range => Answer.Range;
-
-        public KnownAnswer Known => new(Answer.Shard.Group, Answer.Shard.Range, ByteString.CopyFrom(Query), ByteString.CopyFrom(Answer.Reply.Result.Span));
-
-        public ulong? StartOfGapAt(ulong clock, bool withEpochGaps)
-        {
-            if (clock > Reply.Clock)
-            {
-                return Reply.Clock;
-            }
-
-            return StartIn(Reply.Lost) ?? (withEpochGaps ? StartIn(Reply.EpochGaps) : null);
-
-            // The sequence offset just before an event may have the clock before the event's.
-            ulong? StartIn(ClockGaps? gaps) => gaps?.Gaps.FirstOrDefault(gap => gap.After < clock && clock < gap.Before - 1)?.After;
         }
     }
 

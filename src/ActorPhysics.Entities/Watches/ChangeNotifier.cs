@@ -22,12 +22,16 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
     private readonly Lock _gate = new();
     private Follower? _follower;
 
+    /// <summary>What the notifier has last confirmed of the feed's history.</summary>
+    public FeedHistory History => Volatile.Read(ref _follower)?.Pass?.History ?? FeedHistory.Unknown;
+
     /// <summary>
-    /// Returns once every later change will be noticed. Call it before a pass through the feed, so that no change falls between that pass and the
-    /// wait.
+    /// Returns once every change beyond the returned pass will be noticed. The watch then reads the feed that far, or to
+    /// its end if there is no pass, so that no change falls between that and the wait.
     /// </summary>
     /// <param name="key">An entity's key, or the start of many.</param>
-    public async Task<Interest> SubscribeAsync(ByteString key, bool isPrefix, CancellationToken cancellation)
+    public async Task<(Interest Interest, PassStart? Pass)> SubscribeAsync(
+        ByteString key, bool isPrefix, CancellationToken cancellation)
     {
         Follower follower;
         Interest interest;
@@ -51,7 +55,7 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
             cancellation.ThrowIfCancellationRequested();
         }
 
-        return interest;
+        return (interest, follower.Pass);
     }
 
     public void Unsubscribe(Interest interest)
@@ -81,7 +85,9 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
     {
         try
         {
-            FeedOffset end = await ReaderFrom(FeedOffset.Start).FindEndAsync(CancellationToken.None).ConfigureAwait(false);
+            FeedReader opening = ReaderFrom(FeedOffset.Start);
+            FeedOffset end = await opening.FindEndAsync(CancellationToken.None).ConfigureAwait(false);
+            follower.Pass = opening.Pass;
             follower.Began.SetResult();
             await ReadAsync(follower, ReaderFrom(end)).ConfigureAwait(false);
         }
@@ -111,6 +117,7 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
             follower.PassBegan = reader.Offset;
             bool hasWoken = false;
             await reader.BeginPassAsync(CancellationToken.None).ConfigureAwait(false);
+            follower.Pass = reader.Pass;
             while (await reader.TakeAsync(CancellationToken.None).ConfigureAwait(false) is { } change)
             {
                 if (change.Stream.IsEmpty)
@@ -163,6 +170,13 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
 
         /// <summary>Every change through this offset has woken those who waited for it.</summary>
         public FeedOffset PassBegan { get; set; } = FeedOffset.Start;
+
+        /// <summary>No change beyond it has been looked at. Any thread may read it.</summary>
+        public PassStart? Pass
+        {
+            get => Volatile.Read(ref field);
+            set => Volatile.Write(ref field, value);
+        }
 
         public long? EmptySince { get; set; }
     }

@@ -54,7 +54,7 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
                 ? EntityFeedCheck.RangeOf(HashPoint.Of(EntityEnvelope.PlaceOf(watched.Span)))
                 : KeyRange.All,
         };
-        var check = new ChangeFeedCheck(source, watched, prefix);
+        var check = new ChangeFeedCheck(source, watched, prefix) { Known = NotifierIn(map).History };
         var opening = new FeedReader(source, feed, offset?.With(_history) ?? FeedOffset.Start, isLive: false) { Check = check };
         FeedOffset end = await opening.FindEndAsync(cancellation).ConfigureAwait(false);
         FeedHistory history = end.History;
@@ -126,13 +126,19 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
     /// <summary>Makes a pass through the feed whenever the client's notifier has seen a change for this watch.</summary>
     private async IAsyncEnumerable<FeedEntry> FollowAsync(FeedReader reader, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        while (true)
+        for (bool hasNotifierEnded = false; ;)
         {
-            ChangeNotifier notifier = await FindNotifierAsync(cancellation).ConfigureAwait(false);
-            Interest interest = await notifier.SubscribeAsync(prefix ?? watched, prefix is not null, cancellation).ConfigureAwait(false);
+            ShardMap map = await entities.Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
+            ChangeNotifier notifier = NotifierIn(map);
+            (Interest interest, PassStart? pass) =
+                await notifier.SubscribeAsync(prefix ?? watched, prefix is not null, cancellation).ConfigureAwait(false);
             try
             {
-                await reader.BeginPassAsync(cancellation).ConfigureAwait(false);
+                // What has ended the notifier may be a loss, which only the present clocks are sure to show.
+                Task beginning = pass is null || hasNotifierEnded
+                    ? reader.BeginPassAsync(cancellation)
+                    : reader.BeginPassAsync(pass, cancellation);
+                await beginning.ConfigureAwait(false);
                 while (await reader.TakeAsync(cancellation).ConfigureAwait(false) is { } change)
                 {
                     yield return change;
@@ -140,7 +146,8 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
 
                 Wakeup wakeup = await interest.Woken.WaitAsync(cancellation).ConfigureAwait(false);
                 reader.SkipTo(wakeup.QuietThrough);
-                if (wakeup.HasNotifierEnded)
+                hasNotifierEnded = wakeup.HasNotifierEnded;
+                if (hasNotifierEnded)
                 {
                     await entities.Caller.Runtime.DelayAsync(PauseWithoutNotifier, entities.Caller.Clock, cancellation).ConfigureAwait(false);
                 }
@@ -152,9 +159,8 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         }
     }
 
-    private async Task<ChangeNotifier> FindNotifierAsync(CancellationToken cancellation)
+    private ChangeNotifier NotifierIn(ShardMap map)
     {
-        ShardMap map = await entities.Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
         KeyRange range = prefix is null ? map.Find(EntityEnvelope.PlaceOf(watched.Span)).Range : KeyRange.All;
         return entities.Caller.NotifierOf(watched, range);
     }

@@ -81,7 +81,7 @@ public sealed class CrowdedEntityTests(SharedClusters clusters)
         Task<EntityChange<WalletState>>[] idle =
             [.. Enumerable.Range(0, 200).Select(id => wallets.WatchAsync($"idle-{id}", cancellation: stop.Token).FirstAsync(stop.Token).AsTask())];
         Task<EntityChange<WalletState>> byPrefix = wallets.WatchAllAsync("idle-19", cancellation: stop.Token).FirstAsync(stop.Token).AsTask();
-        Interest unconcerned = await entities.Caller.NotifierOf(ByteString.CopyFromUtf8("wallet/"), KeyRange.All)
+        (Interest unconcerned, _) = await entities.Caller.NotifierOf(ByteString.CopyFromUtf8("wallet/"), KeyRange.All)
             .SubscribeAsync(ByteString.CopyFromUtf8("wallet/idle-1"), isPrefix: false, stop.Token);
 
         await entities.Get<Wallet>("idle-190").AskAsync(new Add(7), cancellation: stop.Token);
