@@ -116,6 +116,9 @@ internal sealed class EntityType
     /// <inheritdoc cref="StoredCodec.Graph"/>
     public StateGraph? Graph { get; }
 
+    /// <summary>Null if no state is kept.</summary>
+    public ReadingHandlers? Readers => Graph is null ? null : field ??= new ReadingHandlers(Class, Graph);
+
     public IReadOnlyDictionary<string, CollectionType> Collections { get; } = FrozenDictionary<string, CollectionType>.Empty;
     public StateIndex[] Indexes { get; }
     public OrderedIndex[] OrderedIndexes { get; }
@@ -339,7 +342,7 @@ internal sealed class EntityType
             request = Decode(handler, message);
             state = stored.Kept is null && services.Entities is { } client && MayMigrate(stored.Bytes)
                 ? Migrate(id, stored, client.Crashes)
-                : new WorkingState(this, id, stored);
+                : new WorkingState(this, id, stored, isOnlyRead: !IsProcess && Readers?.Include(handler) == true);
         }
 
         bool exists = !stored.Bytes.IsEmpty;

@@ -100,6 +100,8 @@ internal sealed class Handler
     private Type Request =>
         Message.Assembly == typeof(Answer<,>).Assembly && Message.GenericTypeArguments is [var request, ..] ? request : Message;
 
+    public ValueCodec RequestCodec => _request;
+
     /// <summary>Null if it returns nothing.</summary>
     public ValueCodec? Reply { get; }
 

@@ -17,22 +17,25 @@ internal sealed class WorkingState
 {
     private readonly EntityType _type;
     private readonly string _id;
+    private readonly bool _isShared;
     private GraphWalk? _objects;
 
     // Null while the quick way has sufficed.
     private LoadedState? _loaded;
 
     /// <exception cref="EntityException">The state cannot be read without a loss.</exception>
-    public WorkingState(EntityType type, string id, StoredState stored)
+    /// <param name="isOnlyRead">Whether the handler is one of the <see cref="ReadingHandlers"/>.</param>
+    public WorkingState(EntityType type, string id, StoredState stored, bool isOnlyRead = false)
     {
         _type = type;
         _id = id;
         Before = stored is { Kept: null, Bytes.IsEmpty: false }
             ? stored with { Kept = type.Graph?.TryRead(StateStamp.Remove(stored.Bytes.Span)) }
             : stored;
-        if (Before.Kept is { } kept && type.Graph!.TryCopy(kept, Json, out _objects) is { } copy)
+        _isShared = isOnlyRead && Before.Kept is not null && type.Graph!.Trusts(Before.Kept, Json);
+        if (Before.Kept is { } kept && (_isShared ? kept : type.Graph!.TryCopy(kept, Json, out _objects)) is { } value)
         {
-            Value = copy;
+            Value = value;
             return;
         }
 
@@ -50,6 +53,11 @@ internal sealed class WorkingState
     /// <inheritdoc cref="LoadedState.Save"/>
     public StoredState? Save(object state, bool evenIfUnchanged)
     {
+        if (_isShared)
+        {
+            return null;
+        }
+
         if (Before.Kept is { } before && !evenIfUnchanged && _type.Graph!.TryKeep(state, before, ref _objects) is { } kept)
         {
             if (kept == before)

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace ActorPhysics.Serialization.Graphs;
 
 /// <summary>
-/// Copies, compares, reads and writes the values of a type that is only data. A <em>kept</em> value is one that no user code has seen and nobody
+/// Copies, compares, reads and writes the values of a type that is only data. A <em>kept</em> value is one that nobody
 /// changes, so kept values share their unchanged parts. Thread-safe. See docs/design/call-path.md.
 /// </summary>
 internal abstract class Graph<T>

@@ -22,6 +22,13 @@ internal sealed class GraphCompiler(StoredTypes types)
 
     private readonly Dictionary<Type, object> _objects = [];
 
+    /// <summary>The classes and structs in a value. Null if it is more than data, and so may hold others too.</summary>
+    public static Type[]? PartsOf(StoredCodec codec)
+    {
+        var compiler = new GraphCompiler(codec.Types);
+        return compiler.Compile(codec.Type, codec.Root) is null ? null : [.. compiler._objects.Keys];
+    }
+
     /// <summary>Returns a <c>Graph</c> of the type, or null.</summary>
     public object? Compile(Type type, StoredType stored) => stored switch
     {

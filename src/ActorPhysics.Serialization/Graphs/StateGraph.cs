@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using ActorPhysics.Serialization.Code;
 using ActorPhysics.Serialization.Json;
 using ActorPhysics.Serialization.Stored;
 using Google.Protobuf;
@@ -58,13 +60,29 @@ public abstract class StateGraph(StoredCodec codec)
         return _isDistrusted ? null : (kept, written);
     }
 
+    /// <summary>Whether the code of a handler proves that it may get kept objects themselves.</summary>
+    /// <inheritdoc cref="WriteSearch.OnlyReads" path="/param"/>
+    public bool IsOnlyReadBy(
+        Type owner, MethodInfo handler, StoredCodec request, StoredCodec reply, Func<MethodBase, bool> isHarmless) =>
+        (GraphCompiler.PartsOf(codec), GraphCompiler.PartsOf(request), GraphCompiler.PartsOf(reply))
+            is ({ } ofState, { } ofRequest, not null)
+        && WriteSearch.OnlyReads(owner, handler, [.. ofState, .. ofRequest], isHarmless);
+
+    /// <summary>False if the state must be decoded.</summary>
+    /// <param name="json">Gives the stored bytes of <paramref name="kept"/>.</param>
+    public bool Trusts(object kept, Func<ByteString> json)
+    {
+        _isDistrusted = _isDistrusted
+            || (IsSampled(ref _copies) && !JsonEscapes.AreSame((TryWrite(kept) ?? ByteString.Empty).Span, json().Span));
+        return !_isDistrusted;
+    }
+
     /// <summary>Returns a state for a handler; null if it must be decoded.</summary>
     /// <param name="json">Gives the stored bytes of <paramref name="kept"/>.</param>
     public object? TryCopy(object kept, Func<ByteString> json, out GraphWalk objects)
     {
         objects = new GraphWalk(_lastObjects);
-        _isDistrusted = _isDistrusted || (IsSampled(ref _copies) && !JsonEscapes.AreSame((TryWrite(kept) ?? ByteString.Empty).Span, json().Span));
-        object? copy = _isDistrusted ? null : Copy(kept, objects);
+        object? copy = Trusts(kept, json) ? Copy(kept, objects) : null;
         _lastObjects = Math.Min(objects.Count, MaxExpectedObjects);
         return copy;
     }
