@@ -101,7 +101,10 @@ public sealed class ActorPhysicsOptions
     /// </summary>
     public bool? DirectLink { get; set; }
 
-    /// <summary>How many threads run this node's replicas; 1 by default. With more, whatever the machines of different groups share must be thread-safe.</summary>
+    /// <summary>
+    /// How many threads run this node's replicas. By default the processors decide, unless the application has state
+    /// machines of its own. With several threads, whatever the machines of different groups share must be thread-safe.
+    /// </summary>
     public int? Loops { get; set; }
 
     /// <summary>Refuses the transactions of clients that would run handlers in their own process. Off by default.</summary>

@@ -56,7 +56,7 @@ internal sealed class EntityRuntime : IEntityRuntime, ITimerTarget
         Types = EntityTypes.Of(node.Machines);
         Services = new HandlerServices(services, node.Clock) { Flows = FlowHost.For(caller.Runtime, Types, node.Logger), Entities = client };
         RunHandlers = runHandlers;
-        States = new StateCache(node.Options.Store.ActiveStateBytes);
+        States = new StateCache(node.Options.Store.ActiveStateBytes ?? StateCache.DefaultBytes);
         Caller = caller;
         caller.MayBeLimited = node.Capacity.IsLimitedByKey;
         Readers = new ShardReaders(node, this);

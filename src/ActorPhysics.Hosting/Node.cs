@@ -254,7 +254,8 @@ public sealed class Node : IAsyncDisposable, IMonitoredNode
         _worker = new BackgroundWorker($"{_options.OwnNode.Name}/snapshots");
         var network = new TcpNetwork(endpoint.Peers);
         var replicas = new DiskReplicas(_storage, network, GiveUp);
-        IEventLoop loop = _options.Node.Loops > 1 ? new NodeLoop(_loop, _options.OwnNode.Name, _options.Node.Loops) : _loop;
+        int loops = LoopCount.Of(_options, _machines);
+        IEventLoop loop = loops > 1 ? new NodeLoop(_loop, _options.OwnNode.Name, loops) : _loop;
         var ports = new NodePorts(loop, loop, _worker, network, replicas, _storage.Hosting, _time, _logger)
         {
             Clock = _clock,

@@ -12,6 +12,7 @@ using ActorPhysics.Hosting.Nodes;
 using ActorPhysics.Machines.Runtime;
 using ActorPhysics.Nodes;
 using ActorPhysics.Nodes.Groups;
+using ActorPhysics.Nodes.Loops;
 using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Nodes.Transport;
 using Akka;
@@ -90,7 +91,7 @@ internal sealed class NodeActor : UntypedActor, IWithTimers
         _worker = new BackgroundWorker($"{settings.Node}/snapshots");
         _manifest = new ManifestStore((ExtendedActorSystem)Context.System, settings);
         _clientAddresses = new ClientAddresses(_loop, _roster);
-        _threads = new NodeThreads(Context.System, _loop, settings.Options.Node.Loops);
+        _threads = new NodeThreads(Context.System, _loop, LoopCount.Of(settings.Options, setup.Machines));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

@@ -24,6 +24,9 @@ internal sealed class StateCache(long maxBytes)
     private long _bytes;
     private int _period;
 
+    public static long DefaultBytes =>
+        Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32, 128 * 1024 * 1024, 1024 * 1024 * 1024);
+
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>The state of a row's head, from the cache or else from the store. On the replica's loop.</summary>

@@ -73,9 +73,9 @@ public sealed record NodeSettings
     /// <summary>The folder of this node's journal and snapshots, relative to the current directory. No other process may use it.</summary>
     public required string DataDir { get; init; }
 
-    /// <summary>How many event loops run this node's groups. With more than one, the node itself has a further thread.</summary>
+    /// <summary>How many event loops run this node's groups. Null leaves it to the number of processors.</summary>
     [Within("1", "256")]
-    public int Loops { get; init; } = 1;
+    public int? Loops { get; init; }
 
     /// <summary>How long an event loop looks for more work before it sleeps; null leaves it to the number of processors.</summary>
     [Within("0 ms", "10 ms")]

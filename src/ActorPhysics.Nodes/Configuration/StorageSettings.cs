@@ -47,9 +47,12 @@ public sealed record StoreSettings
     [Within("8 MiB", "1 TiB")]
     public long MemoryBytes { get; init; } = 256 * 1024 * 1024;
 
-    /// <summary>For the decoded states of the entities that were called last. 0 decodes a state for every call.</summary>
+    /// <summary>
+    /// For the decoded states of the entities that were called last. 0 decodes a state for every call. Null takes a
+    /// 32nd of the memory that the process may use, from 128 MiB to 1 GiB.
+    /// </summary>
     [Within("0", "1 TiB")]
-    public long ActiveStateBytes { get; init; } = 128 * 1024 * 1024;
+    public long? ActiveStateBytes { get; init; }
 }
 
 /// <summary>When state snapshots are taken, how many are kept, and how they travel.</summary>
