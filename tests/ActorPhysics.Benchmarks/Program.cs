@@ -1,6 +1,7 @@
 using System.Globalization;
 using ActorPhysics.Benchmarks;
 using ActorPhysics.Benchmarks.Causal;
+using ActorPhysics.Benchmarks.Features;
 using ActorPhysics.Benchmarks.Light;
 using BenchmarkDotNet.Configs;
 using BenchmarkDotNet.Diagnosers;
@@ -40,6 +41,12 @@ if (args is ["loops", var loopCounts, var hashCounts, var secondsPerRow])
 if (args is ["entities", var storage and ("memory" or "disk"), var secondsPerTurn])
 {
     await EntityComparison.CompareAsync(storage, TimeSpan.FromSeconds(double.Parse(secondsPerTurn, CultureInfo.InvariantCulture)));
+    return 0;
+}
+
+if (args is ["entities", "features", var tool, .. var titles])
+{
+    await FeatureTable.PrintAsync(tool, titles);
     return 0;
 }
 

@@ -3,6 +3,7 @@ using ActorPhysics.Entities.Server.Machine;
 using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Simulation.Processes;
 using ActorPhysics.Simulation.Tests.Trips;
+using ActorPhysics.Testing;
 
 namespace ActorPhysics.Simulation.Tests.Costs;
 

@@ -5,7 +5,7 @@ using ActorPhysics.Entities.Processes;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Simulation.Spaces;
 using ActorPhysics.Simulation.Tests.Trips;
-using static ActorPhysics.Simulation.Tests.Costs.Workshop;
+using static ActorPhysics.Testing.Workshop;
 
 namespace ActorPhysics.Simulation.Tests.Costs;
 
@@ -28,6 +28,7 @@ public sealed class FeatureCostTests
         ["A process of 3 N calls"] = (bench, n) => bench.Run(new MakeCalls(3 * n), 3 * n, isAwaited: false),
         ["The same with `WaitForEndAsync`"] = (bench, n) => bench.Run(new MakeCalls(3 * n), 3 * n, isAwaited: true),
         ["A process with 10 N children"] = (bench, n) => bench.Run(new RunChildren(10 * n), 10 * n, isAwaited: false),
+        ["The same with `each`"] = (bench, n) => bench.Run(new RunChildren(10 * n, TakesEach: true), 10 * n, false),
         ["A job for 10 N entities"] = (bench, n) => bench.RunJob(10 * n),
         ["A page of 10 N from an index"] = (bench, n) => bench.ReadPage(10 * n),
         ["A sum of 10 N"] = (bench, n) => bench.Sum(10 * n),

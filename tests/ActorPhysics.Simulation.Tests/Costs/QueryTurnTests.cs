@@ -1,7 +1,7 @@
 using ActorPhysics.Client.Overload;
 using ActorPhysics.Entities;
 using ActorPhysics.Simulation.Tests.Trips;
-using static ActorPhysics.Simulation.Tests.Costs.Workshop;
+using static ActorPhysics.Testing.Workshop;
 
 namespace ActorPhysics.Simulation.Tests.Costs;
 

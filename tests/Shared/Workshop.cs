@@ -3,12 +3,17 @@ using ActorPhysics.Entities;
 using ActorPhysics.Entities.Jobs;
 using ActorPhysics.Entities.Processes;
 
-namespace ActorPhysics.Simulation.Tests.Costs;
+namespace ActorPhysics.Testing;
 
 /// <summary>Entities that use one feature in each handler, and count what has reached them.</summary>
 internal static class Workshop
 {
     public const string Provider = "provider";
+
+    private static long s_pieces;
+
+    /// <summary>The pieces of work that all handlers of this process have done.</summary>
+    public static long Pieces => Interlocked.Read(ref s_pieces);
 
     public static void Register(StateMachineRegistry machines) => machines
         .AddEntity<Tool>(Tool.Name)
@@ -16,6 +21,13 @@ internal static class Workshop
         .AddEntity<Build>(Build.Name)
         .AddEntity<Chore>("chore")
         .AddEntity<Recall>("recall");
+
+    /// <summary>Counts pieces of work, and returns their number.</summary>
+    public static int Count(int pieces)
+    {
+        Interlocked.Add(ref s_pieces, pieces);
+        return pieces;
+    }
 
     internal sealed record Use : IRequest<int>;
 
@@ -41,7 +53,7 @@ internal static class Workshop
 
     internal sealed record MakeCalls(int Count);
 
-    internal sealed record RunChildren(int Count);
+    internal sealed record RunChildren(int Count, bool TakesEach = false);
 
     internal sealed record Inspect(string Batch);
 
@@ -58,7 +70,7 @@ internal static class Workshop
 
         private DurableList<int> Log => ListOf<int>("log");
 
-        public int Handle(Use _) => ++State.Uses;
+        public int Handle(Use _) => State.Uses += Count(1);
 
         public int Handle(Look _) => State.Uses;
 
@@ -69,9 +81,10 @@ internal static class Workshop
         public void Handle(Question question) =>
             this.AskAll<Tool, Use>(question.Others.Select(other => (other, new Use())), TimeSpan.FromHours(1));
 
-        public void Handle(Answers<Use, int> answers) => State.Uses += answers.Count(each => each.Failure is null);
+        public void Handle(Answers<Use, int> answers) =>
+            State.Uses += Count(answers.Count(each => each.Failure is null));
 
-        public void Handle(Answer<Use, int> answer) => State.Uses += answer.Failure is null ? 1 : 0;
+        public void Handle(Answer<Use, int> answer) => State.Uses += Count(answer.Failure is null ? 1 : 0);
 
         public void Handle(SetTimers timers) =>
             Repeat(timers.Count, number => SetTimer($"t{number}", TimeSpan.FromMilliseconds(20), new Use()));
@@ -102,7 +115,7 @@ internal static class Workshop
     {
         public const string Name = "part";
 
-        public void Handle(Inspect _) => State.Inspections++;
+        public void Handle(Inspect _) => State.Inspections += Count(1);
     }
 
     internal sealed class Recall : BulkJob<PartState, Inspect>
@@ -131,20 +144,27 @@ internal static class Workshop
         public void Handle(RunChildren children)
         {
             State.Wanted = children.Count;
-            MoveTo(HandOut);
+            MoveTo(children.TakesEach ? HandOutSingly : HandOut);
         }
 
         private Step Order() => Call(Provider, new Use(), then: Ordered);
 
-        private Step Ordered(Answer<Use, int> _) => ++State.Answers == State.Wanted ? End() : GoTo(Order);
+        private Step Ordered(Answer<Use, int> _) =>
+            (State.Answers += Count(1)) == State.Wanted ? End() : GoTo(Order);
 
         private Step HandOut() => RunAll<Chore>(Enumerable.Repeat(new Use(), State.Wanted), then: Joined);
 
         private Step Joined(Answers<Use, int> answers)
         {
-            State.Answers = answers.Count(each => each.Failure is null);
+            State.Answers = Count(answers.Count(each => each.Failure is null));
             return End();
         }
+
+        private Step HandOutSingly() => RunAll<Chore>(Enumerable.Repeat(new Use(), State.Wanted), Finish, each: Keep);
+
+        private void Keep(Answer<Use, int> answer) => State.Answers += Count(answer.Failure is null ? 1 : 0);
+
+        private Step Finish() => End();
     }
 
     internal sealed class ChoreState : ProcessState;
