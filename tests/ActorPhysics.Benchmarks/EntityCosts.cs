@@ -46,7 +46,7 @@ internal static class EntityCosts
         }
     }
 
-    /// <summary>One more item in a list of ten and in one of this many, and changes and reads of states of three sizes.</summary>
+    /// <summary>One more item in a list of ten and in one of this many.</summary>
     public static async Task CallsAsync(int items)
     {
         await using TestCluster cluster = await StartAsync();
@@ -60,14 +60,6 @@ internal static class EntityCosts
             }
 
             await MeasureAsync($"one more of {size} items", () => order.AskAsync(new Append(1)));
-        }
-
-        foreach (int lines in (int[])[1, 50, 500])
-        {
-            EntityRef order = entities.Get<Order>($"lines-{lines}");
-            await order.AskAsync(new Fill(lines));
-            await MeasureAsync($"a change of {lines} lines", () => order.AskAsync(new Count(By: 1)));
-            await MeasureAsync($"a read of {lines} lines", () => order.AskAsync(new Count(By: 0)));
         }
     }
 

@@ -115,7 +115,7 @@ internal sealed class FeedReader(FeedSource source, ReadFeed feed, FeedOffset af
         await BeginPassAsync(clocks, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Begins a pass that reaches at least as far as another reader's. It may end before the present.</summary>
+    /// <summary>Begins a pass that reaches as far as another reader's, and perhaps not to the present.</summary>
     public Task BeginPassAsync(PassStart other, CancellationToken cancellation)
     {
         ShardReply[] clocks = [.. other.Clocks.Select(shard => shard.BorrowFor(source.Range)).OfType<ShardReply>()];

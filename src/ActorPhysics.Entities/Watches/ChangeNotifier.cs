@@ -26,8 +26,8 @@ internal sealed class ChangeNotifier(EntityCaller caller, ByteString type, KeyRa
     public FeedHistory History => Volatile.Read(ref _follower)?.Pass?.History ?? FeedHistory.Unknown;
 
     /// <summary>
-    /// Returns once every change beyond the returned pass will be noticed. The watch then reads the feed that far, or to
-    /// its end if there is no pass, so that no change falls between that and the wait.
+    /// Returns once every change beyond the returned pass will be noticed. The watch then reads the feed that far, or
+    /// to its end if there is no pass, so that no change falls between that and the wait.
     /// </summary>
     /// <param name="key">An entity's key, or the start of many.</param>
     public async Task<(Interest Interest, PassStart? Pass)> SubscribeAsync(

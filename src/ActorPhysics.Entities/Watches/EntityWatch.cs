@@ -130,8 +130,8 @@ internal sealed class EntityWatch(EntityClient entities, ByteString watched, Byt
         {
             ShardMap map = await entities.Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
             ChangeNotifier notifier = NotifierIn(map);
-            (Interest interest, PassStart? pass) =
-                await notifier.SubscribeAsync(prefix ?? watched, prefix is not null, cancellation).ConfigureAwait(false);
+            (Interest interest, PassStart? pass) = await notifier
+                .SubscribeAsync(prefix ?? watched, prefix is not null, cancellation).ConfigureAwait(false);
             try
             {
                 // What has ended the notifier may be a loss, which only the present clocks are sure to show.

@@ -12,8 +12,8 @@ internal static class LoopCount
         options.Node.Loops ?? Choose(Environment.ProcessorCount, machines);
 
     /// <summary>
-    /// The loops do about half of a service's work, and several need one more thread for the network. The machines of an
-    /// application may share objects that are not thread-safe.
+    /// The loops do about half of a service's work, and several need one more thread for the network. The machines of
+    /// an application may share objects that are not thread-safe.
     /// </summary>
     public static int Choose(int processors, StateMachineRegistry machines) =>
         machines.Names.All(name => machines.TryGet(name, out StateMachineDefinition? each) && each.IsBuiltIn)

@@ -75,7 +75,7 @@ internal sealed class WriteSearch
 
         // Every value of an application's type comes from an instruction that names that type.
         Hold(member as Type ?? member.DeclaringType!);
-        Array.ForEach(member is MethodInfo { IsGenericMethod: true } generic ? generic.GetGenericArguments() : [], Hold);
+        Array.ForEach(member is MethodInfo { IsGenericMethod: true } call ? call.GetGenericArguments() : [], Hold);
         return member switch
         {
             FieldInfo field => Admits(code, field),

@@ -30,15 +30,9 @@ internal static class Catalog
         },
         OnTool("A handler that reads, state of N KB", _ => 0, _ => new Look()) with { Prepare = EngraveAsync },
         new("A transaction over 2 N entities", n => 2 * n, TransactAsync) { Ways = WithoutRegion },
-        new("A call that sends N messages", n => 1 + n, (turn, i) => AskAsync(turn, i, new Tell(Turn.Others(i, turn.N))))
-        {
-            Pieces = n => n,
-        },
+        new("A call that sends N messages", n => 1 + n, TellAsync) { Pieces = n => n },
         new("A call that asks N entities", n => 2 + n, QuestionAsync) { Pieces = n => 2 * n },
-        new("A call that sets N timers", n => 1 + n, (turn, i) => turn.AskAsync<Tool>(turn.IdOf(i), new SetTimers(turn.N)))
-        {
-            Pieces = n => n,
-        },
+        new("A call that sets N timers", n => 1 + n, SetTimersAsync) { Pieces = n => n },
         OnTool("A call that makes N outside calls", n => 1 + n, n => new CallOut(n)) with { Pieces = n => n },
         OnBuild("A process of 3 N calls", n => 1 + (3 * n), n => new MakeCalls(3 * n)) with { Pieces = n => 3 * n },
         new("The same with `WaitForEndAsync`", n => 1 + (3 * n), RunToEndAsync),
@@ -55,7 +49,7 @@ internal static class Catalog
             Prepare = (turn, jobs) => CreateAsync(turn, batches: jobs, 10 * turn.N),
             Pieces = n => 10 * n,
         },
-        Query("A page of 10 N from an index", async (parts, count) => (await parts.ReadAsync(limit: count)).Items.Count),
+        Query("A page of 10 N from an index", async (parts, n) => (await parts.ReadAsync(limit: n)).Items.Count),
         Query("A sum of 10 N", (parts, _) => parts.SumAsync(_ => 1)),
         OnTool("A call that records N events", _ => 1, n => new Note(n)),
         OnTool("The same with a projection to SQLite", _ => 1, n => new Note(n)) with
@@ -114,6 +108,12 @@ internal static class Catalog
 
     private static Task EngraveAsync(Turn turn, int operations) => FeatureTable.ForEachAsync(
         Tools, i => turn.Entities.Get<Tool>(ToolOf(turn, i)).AskAsync(new Engrave(1000 * turn.N)));
+
+    private static Task TellAsync(Turn turn, int number) =>
+        AskAsync(turn, number, new Tell(Turn.Others(number, turn.N)));
+
+    private static Task SetTimersAsync(Turn turn, int number) =>
+        turn.AskAsync<Tool>(turn.IdOf(number), new SetTimers(turn.N));
 
     private static Task QuestionAsync(Turn turn, int number) =>
         AskAsync(turn, number, new Question(Turn.Others(number, turn.N)));

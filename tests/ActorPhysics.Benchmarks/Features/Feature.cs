@@ -1,11 +1,11 @@
 namespace ActorPhysics.Benchmarks.Features;
 
 /// <summary>One row of the table.</summary>
-/// <param name="Least">The handlers that must commit in one operation of size N. The least cost is so many changes.</param>
+/// <param name="Least">The handlers that must commit in one operation of size N.</param>
 /// <param name="Run">Does the operation with a number.</param>
 internal sealed record Feature(string Title, Func<int, int> Least, Func<Turn, int, Task> Run)
 {
-    /// <summary>The pieces of work that the handlers count for one operation. The clock runs until all are done.</summary>
+    /// <summary>What the handlers count for one operation. The clock runs until all of it is done.</summary>
     public Func<int, int> Pieces { get; init; } = _ => 0;
 
     /// <summary>Runs before the clock does, with the number of operations that will follow.</summary>

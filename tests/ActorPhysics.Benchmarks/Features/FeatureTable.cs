@@ -75,8 +75,9 @@ internal sealed class FeatureTable(WebCluster cluster)
         ];
         Console.WriteLine($"| {string.Join(" | ", cells)} |");
 
-        string Cell(Way way, Func<Usage, double> figure) =>
-            feature.Ways.Contains(way) ? string.Join("; ", Sizes.Select(size => Round(figure(usage[(way, size)])))) : "";
+        string Cell(Way way, Func<Usage, double> figure) => feature.Ways.Contains(way)
+            ? string.Join("; ", Sizes.Select(size => Round(figure(usage[(way, size)]))))
+            : "";
     }
 
     private async Task<Usage> MeasureAsync(Feature feature, Way way, int size, double share)

@@ -31,9 +31,7 @@ internal sealed class Turn(WebCluster cluster, Way way, int size)
 
     /// <param name="key">Behind HTTP, the request's header brings it instead.</param>
     public Task AskAsync<TEntity>(string id, object request, string? key = null)
-        where TEntity : Entity => way switch
-        {
-            Way.Region => cluster.AskRegionAsync<TEntity>(id, key is null ? request : new IdempotentRequest(key, request)),
-            _ => Entities.Get<TEntity>(id).AskAsync(request, way == Way.Client ? key : null),
-        };
+        where TEntity : Entity => way == Way.Region
+            ? cluster.AskRegionAsync<TEntity>(id, key is null ? request : new IdempotentRequest(key, request))
+            : Entities.Get<TEntity>(id).AskAsync(request, way == Way.Client ? key : null);
 }

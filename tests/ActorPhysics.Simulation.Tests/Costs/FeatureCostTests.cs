@@ -51,7 +51,7 @@ public sealed class FeatureCostTests
             string counts = Measure(n: 1).Beside(Measure(n: 10));
 
             string? row = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "costs.md"))
-                .FirstOrDefault(line => line.StartsWith($"| {feature} |", StringComparison.Ordinal));
+                .LastOrDefault(line => line.StartsWith($"| {feature} |", StringComparison.Ordinal));
             Assert.True(row?.EndsWith($" | {counts} |", StringComparison.Ordinal), $"Now: | {feature} | {counts} |");
 
             Cost Measure(int n) => Cost.LeastOf([.. Enumerable.Range(0, Runs).Select(run =>
