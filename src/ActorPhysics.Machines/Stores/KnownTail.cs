@@ -1,8 +1,8 @@
 namespace ActorPhysics.Machines.Stores;
 
 /// <summary>
-/// A copy of the last rows on disk of one <em>kind</em>, which is the keys with one first byte. That is all of a small
-/// kind, and the end of a queue. Invariant: it has exactly the disk's rows from its start to the end of the kind.
+/// A copy of the last rows on disk of one <em>kind</em>, which is the keys with one first byte. It grows backwards until
+/// it has all of a small kind. Invariant: it has exactly the disk's rows from its start to the end of the kind.
 /// </summary>
 internal sealed class KnownTail(byte kind)
 {
@@ -64,7 +64,9 @@ internal sealed class KnownTail(byte kind)
             _rows = new();
             _start = null;
             _bytes = 0;
-            _patience = MinPatience;
+
+            // A kind that has just been large leaves many deletions, which an attempt would have to pass.
+            _patience = MaxPatience;
         }
     }
 
