@@ -2,7 +2,6 @@ using System.Collections;
 using System.Runtime.InteropServices;
 using ActorPhysics.Entities.Types;
 using ActorPhysics.Testing;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorPhysics.Entities.Tests.Graphs;
 
@@ -26,8 +25,7 @@ public sealed class ReadingHandlerTests
     {
         var state = new CartState { Lines = [.. Enumerable.Range(0, 5000).Select(_ => new Line { Count = 2 })] };
         var stored = new StoredState(Type.StateCodec.Encode(state));
-        using ServiceProvider application = new ServiceCollection().AddSingleton<Service>().BuildServiceProvider();
-        var services = new HandlerServices(application, TimeProvider.System);
+        var services = new HandlerServices(Application: null, TimeProvider.System);
         long allocated = 0;
 
         // The first runs are checked against the stored bytes.
@@ -138,7 +136,7 @@ public sealed class ReadingHandlerTests
         public IEnumerator GetEnumerator() => Enumerable.Range(0, line.Count++).GetEnumerator();
     }
 
-    public sealed class Cart(Service service) : Entity<CartState>
+    public sealed class Cart(Service? service = null) : Entity<CartState>
     {
         private static readonly Func<Line, int> Stored = line => line.Count++;
 
@@ -205,7 +203,7 @@ public sealed class ReadingHandlerTests
 
         public int Handle(LeakToStatic _) => (Last = First).Count;
 
-        public int Handle(LeakToService _) => (service.Seen = First).Count;
+        public int Handle(LeakToService _) => (service!.Seen = First).Count;
 
         public int Handle(LeakToDelegate _) => State.Lines.Sum(Stored);
 
