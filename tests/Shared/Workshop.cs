@@ -10,10 +10,10 @@ internal static class Workshop
 {
     public const string Provider = "provider";
 
-    private static long s_pieces;
+    private static long _pieces;
 
     /// <summary>The pieces of work that all handlers of this process have done.</summary>
-    public static long Pieces => Interlocked.Read(ref s_pieces);
+    public static long Pieces => Interlocked.Read(ref _pieces);
 
     public static void Register(StateMachineRegistry machines) => machines
         .AddEntity<Tool>(Tool.Name)
@@ -25,7 +25,7 @@ internal static class Workshop
     /// <summary>Counts pieces of work, and returns their number.</summary>
     public static int Count(int pieces)
     {
-        Interlocked.Add(ref s_pieces, pieces);
+        Interlocked.Add(ref _pieces, pieces);
         return pieces;
     }
 

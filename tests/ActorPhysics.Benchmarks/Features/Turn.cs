@@ -13,9 +13,9 @@ internal enum Way
 /// <summary>One measurement of a feature. Its ids are those of no other turn.</summary>
 internal sealed class Turn(WebCluster cluster, Way way, int size)
 {
-    private static int s_count;
+    private static int _count;
 
-    public string Name { get; } = $"t{++s_count}";
+    public string Name { get; } = $"t{++_count}";
 
     public int N => size;
 

@@ -32,7 +32,7 @@ internal sealed class WebCluster(string tool) : IAsyncDisposable
     public async Task StartAsync()
     {
         _services.AddRange(Enumerable.Range(0, Size).Select(CreateService));
-        await Task.WhenAll(_services.Select(service => service.StartAsync()));
+        await Task.WhenAll(_services.Select(service => service.StartAsync(CancellationToken.None)));
         await Entities.WithTimeout(TimeSpan.FromMinutes(2)).Get<Tool>("first").AskAsync(new Use());
         await StartRegionsAsync<Tool>();
         await StartRegionsAsync<Build>();
@@ -70,7 +70,7 @@ internal sealed class WebCluster(string tool) : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();
-        await Task.WhenAll(_services.Select(service => service.StopAsync()));
+        await Task.WhenAll(_services.Select(service => service.StopAsync(CancellationToken.None)));
         await Task.WhenAll(_services.Select(service => service.DisposeAsync().AsTask()));
         Folder.Delete(recursive: true);
     }
