@@ -23,9 +23,9 @@ public sealed class EntityRunTests
             "FollowerCallServed", "FollowerCallForwarded", "FollowerQueryServed", "FollowerQueryForwarded",
         };
 
-        // Seed 87 has processes. Few runs requeue late work, and seed 11 does so with the probes.
+        // Seed 87 has processes. Few runs requeue late work, and seed 22 does so with the probes.
         IEnumerable<SpacePlan> plans = Enumerable.Range(1, 60).Prepend(87).Select(seed => EntitySwarm.Draw((ulong)seed))
-            .Prepend(EntitySwarm.Draw(11, (run, random) => new ProbeWorkload(run, random)));
+            .Prepend(EntitySwarm.Draw(22, (run, random) => new ProbeWorkload(run, random)));
         foreach (SpacePlan plan in plans.TakeWhile(_ => missing.Count > 0))
         {
             SimulationResult result = SpaceRun.Execute(plan).Outcome;
