@@ -1,8 +1,9 @@
 namespace ActorPhysics.Machines.Stores;
 
 /// <summary>
-/// A copy of the last rows on disk of one <em>kind</em>, which is the keys with one first byte. It grows backwards until
-/// it has all of a small kind. Invariant: it has exactly the disk's rows from its start to the end of the kind.
+/// A copy of the last rows on disk of one <em>kind</em>, which is the keys with one first byte.
+/// It grows backwards until it has all of a small kind.
+/// Invariant: it has exactly the disk's rows from its start to the end of the kind.
 /// </summary>
 internal sealed class KnownTail(byte kind)
 {
