@@ -3,6 +3,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Entities.Calls;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Wire.Protos.Entities;
+using ActorPhysics.Wire.Requests;
 using Google.Protobuf;
 
 namespace ActorPhysics.Entities.Moments;
@@ -53,8 +54,17 @@ internal sealed class ReadLog(EntityCaller caller, ByteString prefix)
     /// <summary>True only if each page has been right at all times from its read until this one.</summary>
     public async Task<bool> IsCurrentAsync(ReadLevel level, TimeLimit deadline, CancellationToken cancellation)
     {
-        (KeyRange Range, ScanPage Page)[] changes = await caller.Pages
-            .ScanAsync(prefix, ChangesOf, level, deadline.Remaining, cancellation).ConfigureAwait(false);
+        (KeyRange Range, ScanPage Page)[] changes;
+        try
+        {
+            changes = await caller.Pages
+                .ScanAsync(prefix, ChangesOf, level, deadline.Remaining, cancellation).ConfigureAwait(false);
+        }
+        catch (RequestRefusedException refusal) when (refusal.Outcome == ResponseOutcome.Refused)
+        {
+            // Another replica may answer than the first time, and one of release 0.6.0 does not know this scan.
+            return false;
+        }
 
         // The rows of another build's states may lie elsewhere than this build would look.
         bool hasOneStamp = _shards.Concat(changes).SelectMany(static each => each.Item2.Stamps)
