@@ -97,7 +97,8 @@ internal sealed class ScheduleEntity : Entity<ScheduleState>
 
     private DeclaredSchedule RequireDeclared() => Declared ?? throw new EntityException(
         EntityFailure.UnknownRequest,
-        $"This build has no such schedule. If it is gone for good, run 'actorphysics entities delete {TypeName} {Id}'.");
+        "This build has no such schedule. If it is gone for good, run "
+            + $"'actorphysics entities delete {TypeName} {Id} --force'.");
 
     /// <summary>The times between the last run and the present one; null if there are none.</summary>
     private MissedPeriods? FindSkipped(DateTimeOffset doneBefore)
