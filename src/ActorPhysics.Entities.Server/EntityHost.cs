@@ -51,7 +51,7 @@ public sealed class EntityHost(StateMachineRegistry machines, IServiceProvider? 
     public static string? EntityOf(Action work) => (work.Target as Batch)?.Owner.Key.ToStringUtf8();
 
     /// <summary>Names the way by which the first call of such work has come, so that the simulator can tell that it tries each.</summary>
-    public static string WayOf(Action work) => (work.Target as Batch)?.FirstCall switch
+    public static string WayOf(Action work) => (work.Target as Batch)?.Calls[0] switch
     {
         { IsEarlyAnswer: true } => "EarlyAnswer",
         { Run: not null, Call.Settles: null } => "RunAcrossShards",

@@ -29,6 +29,8 @@ internal static class Workshop
         return pieces;
     }
 
+    private static void Repeat(int count, Action<int> action) => Enumerable.Range(0, count).ToList().ForEach(action);
+
     internal sealed record Use : IRequest<int>;
 
     internal sealed record Look : IRequest<int>;
@@ -54,6 +56,10 @@ internal static class Workshop
     internal sealed record MakeCalls(int Count);
 
     internal sealed record RunChildren(int Count, bool TakesEach = false);
+
+    internal sealed record ListChores(int Count);
+
+    internal sealed record RunListed;
 
     internal sealed record Inspect(string Batch);
 
@@ -96,9 +102,6 @@ internal static class Workshop
         public void Handle(Append append) => Repeat(append.Count, Log.Add);
 
         public void Handle(Forget _) => this.Erase();
-
-        private static void Repeat(int count, Action<int> action) =>
-            Enumerable.Range(0, count).ToList().ForEach(action);
     }
 
     internal sealed class PartState
@@ -135,6 +138,12 @@ internal static class Workshop
     {
         public const string Name = "build";
 
+        private DurableList<Use> Chores => ListOf<Use>("chores");
+
+        public void Handle(ListChores chores) => Repeat(chores.Count, _ => Chores.Add(new Use()));
+
+        public void Handle(RunListed _) => MoveTo(HandOutListed);
+
         public void Handle(MakeCalls calls)
         {
             State.Wanted = calls.Count;
@@ -161,6 +170,8 @@ internal static class Workshop
         }
 
         private Step HandOutSingly() => RunAll<Chore>(Enumerable.Repeat(new Use(), State.Wanted), Finish, each: Keep);
+
+        private Step HandOutListed() => RunAll<Chore>(Chores, Finish, each: Keep);
 
         private void Keep(Answer<Use, int> answer) => State.Answers += Count(answer.Failure is null ? 1 : 0);
 

@@ -1,7 +1,6 @@
 using ActorPhysics.Core;
 using ActorPhysics.Core.Outbox;
 using ActorPhysics.Entities.Calls;
-using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Context;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Machine;
@@ -150,14 +149,15 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         int rows = 0;
         for (int i = 0; i < batch.Results.Count; i++)
         {
+            PendingCall call = batch.Calls[i];
             Outcome outcome = batch.Commit.Outcomes[i];
-            outcome.Reply = _calls[i].HasKey ? FilterRefusals.ToStored(outcome.Reply) : outcome.Reply;
-            RepeatCheck.Mark(Runtime, _calls[i], outcome.Reply);
+            outcome.Reply = call.HasKey ? FilterRefusals.ToStored(outcome.Reply) : outcome.Reply;
+            RepeatCheck.Mark(Runtime, call, outcome.Reply);
             KeyOwner.Record(outcome.Reply, outcome.Origin);
             EffectWatch.MarkIfOnlyRead(outcome);
             outcome.Reply.LeavesKeyFree = batch.MachineVersion >= EntityVersions.Release07
-                && _calls[i].LeavesKeyFree(outcome);
-            outcome.Reply = _calls[i].MustStore(outcome) ? outcome.Reply : null;
+                && call.LeavesKeyFree(outcome);
+            outcome.Reply = !call.IsUnqueued && call.MustStore(outcome) ? outcome.Reply : null;
             outcome.Settles = batch.ItemSettledBy(i);
             mustStore |= outcome.Reply is not null;
             rows += batch.HasClients ? 0 : DeliveryWindow.RowsOf(outcome);
@@ -201,14 +201,15 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
     private bool OvertakesLastErasure(Batch batch, ReplicaActor replica)
     {
         // An erasure ends its batch. One that comes by the entity's own message would wait for itself.
-        return batch.Commit.Outcomes[^1].Erases && _calls[batch.Results.Count - 1].Call.Queued is not { Number: not 0 }
+        return batch.Commit.Outcomes[^1].Erases
+            && batch.Calls[batch.Results.Count - 1].Call.Queued is not { Number: not 0 }
             && replica.ReadState(state => ErasedWork.IsOwnMessageDue(((EntityMachine)state.Machine).Tables, key));
     }
 
     private void OnAnswered(Batch batch, PeerAnswer answer)
     {
-        int count = batch.Results.Count;
-        if (count > 1 && MayBeCausedByOne(batch, answer))
+        int count = batch.Taken;
+        if (batch.Results.Count > 1 && MayBeCausedByOne(batch, answer))
         {
             _calls.GetRange(0, count).ForEach(call => call.RunsAlone = true);
         }
@@ -238,11 +239,15 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         {
             Runtime.Log.Distrust(batch.Type);
             Runtime.States.Put(key, batch.Version, batch.State);
-            for (int i = 0; i < count; i++)
+            for (int i = 0; i < batch.Results.Count; i++)
             {
                 (CallReply reply, Exception? fault, int stateBytes) = batch.Results[i];
-                Report(_calls[i], batch.Commit.Outcomes[i], reply.Kind, fault, stateBytes);
-                Runtime.Replies.Respond(_calls[i], reply, isRecorded: batch.Commit.Outcomes[i].Reply is not null, answer);
+                Outcome outcome = batch.Commit.Outcomes[i];
+                Report(batch.Calls[i], outcome, reply.Kind, fault, stateBytes);
+                if (i < count)
+                {
+                    Runtime.Replies.Respond(_calls[i], reply, isRecorded: outcome.Reply is not null, answer);
+                }
             }
 
             _calls.RemoveRange(0, count);
@@ -279,7 +284,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
         batch.Transaction?.Root.Release();
         if (hasCollided && batch.Transaction is { } failed)
         {
-            _retry = new HeldRetry(this, failed, Math.Max(1, batch.Results.Count), OnRetryReady);
+            _retry = new HeldRetry(this, failed, Math.Max(1, batch.Taken), OnRetryReady);
         }
 
         Continue();
@@ -440,7 +445,7 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
             row = tables.Rows.ReadHead(key.Span);
             bool isCrowded = row.CalculateSize() > MaxRowBytes;
             state = Runtime.States.Load(tables, key, row);
-            state = row.Collections.Count == 0 ? state : state with { Items = ItemsOf(row) };
+            state = row.Collections.Count == 0 ? state : state with { Items = shard.ItemsOf(tables, key, row) };
             int most = _retry?.Calls ?? int.MaxValue;
             while (batch.Count < Math.Min(_calls.Count, most) && _calls[batch.Count] is var next
                 && next.Call.Message is not null && MayFollow(batch, next))
@@ -486,8 +491,6 @@ internal sealed class Activation(EntityShard shard, ByteString key) : ITimerTarg
 
         return batch.Count > 0;
     }
-
-    private EntityItems ItemsOf(EntityRow row) => EntityItems.Of(row, read => shard.ReadItemsAsync(key, read));
 
     /// <summary>
     /// The machine checks all calls of a batch before it applies the first, so none may depend on the timers or receipts of another.

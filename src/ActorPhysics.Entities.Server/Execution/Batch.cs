@@ -31,13 +31,18 @@ internal sealed class Batch(
 
     private readonly ByteString _bytesBefore = stored.Bytes;
     private readonly EntityItems? _items = stored.Items;
+    private readonly int _given = calls.Count;
     private volatile Attempt _running = new(calls[0], new Flow(runtime.Services.Flows, owner.Key));
     private Action? _rest;
     private bool _hasOpenedTransaction;
 
     public Activation Owner => owner;
 
-    public PendingCall FirstCall => calls[0];
+    /// <summary>The first ones of its activation, and then its continuations.</summary>
+    public IReadOnlyList<PendingCall> Calls => calls;
+
+    /// <summary>How many of its activation's calls have a result.</summary>
+    public int Taken => Math.Min(Results.Count, _given);
 
     public bool HasClients { get; } = calls.Exists(static call => !call.IsDelivery);
 
@@ -139,6 +144,7 @@ internal sealed class Batch(
         long began = time.GetTimestamp();
         int bytes = 0;
         int patchedBytes = 0;
+        StepContinuation? continuation = null;
         for (bool isFull = false; !isFull;)
         {
             if (Results.Count > 0)
@@ -152,15 +158,18 @@ internal sealed class Batch(
             // After an await this may be the loop or a thread of the application's pool, which the next handler must not block.
             bool hasLeftThread = !run.IsCompleted;
             (Outcome outcome, Exception? fault) = await run.ConfigureAwait(false);
-            bool hasReadInRun = _running is { Call.Run: not null, Flow.HasUsedClient: true };
-            if (hasReadInRun && Results.Count > 0 && calls[Results.Count - 1].Run == _running.Call.Run)
+            EntityTransaction? inner = _running.Flow.Transaction;
+            bool hasRead = _running.Flow.HasUsedClient;
+            bool mustRunAgain = continuation is not null
+                ? hasRead || inner is not null || outcome.Reply.Kind != ReplyKind.Done
+                : hasRead && Results.Count > 0 && _running.Call.Run is { } own && calls[Results.Count - 1].Run == own;
+            if (mustRunAgain)
             {
-                // Its reads must see what the messages before it have stored, so it runs again after their commit.
+                // Its reads must see what the messages before it have stored, and only a queued message is retried.
                 State = before;
                 break;
             }
 
-            EntityTransaction? inner = _running.Flow.Transaction;
             GainedValue[] gained = type is null ? [] : UniqueValues.GainedBy(type, before.Bytes, State.Bytes);
             string? obstacle = inner?.ReadFault?.Message
                 ?? (calls[0].IsEarlyAnswer && (gained is not [] || inner is not null)
@@ -182,25 +191,30 @@ internal sealed class Batch(
 
             outcome.Origin = _running.Call.Origin;
             Commit.Outcomes.Add(outcome);
+            continuation?.Settle();
             Results.Add((outcome.Reply, fault, outcome.HasState || outcome.HasPatch ? State.Bytes.Length : 0));
             bytes += outcome.CalculateSize();
             patchedBytes += outcome.HasPatch ? State.Bytes.Length : 0;
-            isFull = Results.Count == calls.Count || bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
-                || time.GetElapsedTime(began) >= FullTime || gained is not []
-                || (hasLeftThread && inner is null && !RunGoesOn());
+            isFull = bytes >= FullBytes || patchedBytes >= EntityRequests.MaxPatchedBytes / 2
+                || time.GetElapsedTime(began) >= FullTime || gained is not [] || ClaimFailure is not null;
             isFull |= Transaction is { HasDeleted: true } || bytes + Transaction?.Bytes >= FullBytes
                 || Transaction?.Root.Copies.All.Length >= FullEntities || _running.Call.IsStuck || HasFailedRead;
             isFull |= _running.Call.Target is not null && !MessageRun.GoesOnAfter(_running.Call, outcome.Reply);
-            isFull = isFull || !MessageRun.MayShareBatch(_running.Call, calls[Results.Count]);
 
-            // The next message most likely reads too, and would run twice.
-            isFull |= hasReadInRun;
+            // The next call most likely reads too, and should find this one's changes.
+            isFull |= hasRead && (inner is null || _running.Call.Run is not null);
 
             // The next call must see the tombstone, or all that has come back.
             isFull |= outcome is { Erases: true } or { Replaces: not null };
 
             // It must also know that an edit may have met a condition.
             isFull |= _running.Call.Call.Repair is not null && outcome.Timers.Count > 0;
+            if (!isFull && Results.Count == calls.Count && (continuation = FindContinuation()) is not null)
+            {
+                calls.Add(continuation.Call);
+            }
+
+            isFull |= Results.Count == calls.Count || !MessageRun.MayShareBatch(_running.Call, calls[Results.Count]);
             if (hasLeftThread && !isFull)
             {
                 await new HandlerThread(this);
@@ -211,10 +225,10 @@ internal sealed class Batch(
         owner.Shard.OnBatchEnded(this);
     }
 
-    /// <summary>Whether the next call is of the same run as the last one, and may share its commit.</summary>
-    private bool RunGoesOn() =>
-        _running.Call is { Run: { } run, IsStuck: false } && calls[Results.Count].Run == run
-        && Claims is [] && ClaimFailure is null && !HasFailedRead;
+    private StepContinuation? FindContinuation() =>
+        type is { IsProcess: true } && Transaction is null && machineVersion >= EntityVersions.Release07
+            ? StepContinuation.Find(calls, Commit.Outcomes)
+            : null;
 
     private void GoOnLater(Action rest)
     {

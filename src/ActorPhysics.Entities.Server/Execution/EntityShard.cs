@@ -1,5 +1,6 @@
 using ActorPhysics.Core;
 using ActorPhysics.Core.Time;
+using ActorPhysics.Entities.Collections;
 using ActorPhysics.Entities.Formats;
 using ActorPhysics.Entities.Server.Attempts;
 using ActorPhysics.Entities.Server.Machine;
@@ -206,8 +207,18 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
         }
     }
 
+    /// <summary>Each handler of a process begins with one item, which is read now to save it a turn of the loop.</summary>
+    public EntityItems ItemsOf(EntityTables tables, ByteString entity, EntityRow row)
+    {
+        ReadItems? first = row.Collections.FirstOrDefault(static each => each.Name == StepItems.Main) is { } steps
+            ? new ReadItems { Collection = steps.Id, From = ByteString.CopyFromUtf8(StepItems.ProcessKey) }
+            : null;
+        Task<ItemPage>? page = first is null ? null : Task.FromResult(ItemRows.Read(tables, entity.Span, first));
+        return EntityItems.Of(row, read => read.Equals(first) ? page! : ReadItemsAsync(entity, read));
+    }
+
     /// <summary>Reads items for a handler. The page has no version if the replica no longer leads. Callable from any thread.</summary>
-    public Task<ItemPage> ReadItemsAsync(ByteString entity, ReadItems read)
+    private Task<ItemPage> ReadItemsAsync(ByteString entity, ReadItems read)
     {
         var page = new TaskCompletionSource<ItemPage>();
         Post(() => AfterPrefetch(tables => ItemRows.Read(tables, entity.Span, read), Loop, Answer));

@@ -24,6 +24,9 @@ internal sealed class PendingCall(EntityCall call, RequestToken token, Monotonic
     /// <summary>Whether it is an answer that the shard has not logged.</summary>
     public bool IsEarlyAnswer => call.Settles is { HasEarlyAnswer: true };
 
+    /// <summary>Whether it is a <see cref="StepContinuation"/>, which nobody waits for and nobody can repeat.</summary>
+    public bool IsUnqueued { get; init; }
+
     /// <summary>The copies that arrived meanwhile.</summary>
     public RequestToken[] Copies { get; private set; } = [];
 

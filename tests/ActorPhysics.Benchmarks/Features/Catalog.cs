@@ -44,6 +44,14 @@ internal static class Catalog
         {
             Pieces = n => 10 * n,
         },
+        OnBuild("One process with a list of 1,000 N children", n => 2 + (2000 * n), _ => new RunListed()) with
+        {
+            Prepare = (turn, _) => FeatureTable.ForEachAsync(
+                turn.N, _ => turn.Entities.Get<Build>(turn.IdOf(0)).AskAsync(new ListChores(1000))),
+            Pieces = n => 1000 * n,
+            Ways = [Way.Client],
+            Operations = _ => 1,
+        },
         new("A job for 10 N entities", n => 1 + (10 * n), RunJobAsync)
         {
             Prepare = (turn, jobs) => CreateAsync(turn, batches: jobs, 10 * turn.N),
