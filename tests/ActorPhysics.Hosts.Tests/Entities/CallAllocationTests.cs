@@ -22,6 +22,7 @@ public sealed class CallAllocationTests
                 actorphysics {
                   groups = [ { id = 1, name = config, machine = config, members = [1] } ]
                   config.group = 1
+                  node.loops = 1
                   persistence.journal = "actorphysics.wal"
                   spaces = [ { name = entities, machine = entities, storage = disk, shards = 1, replicas = 1 } ]
                 }
