@@ -147,7 +147,7 @@ public sealed class EntityStates<TState>
 
     /// <summary>
     /// Stores each state as a new entity, without a handler. An id that exists or was erased is skipped, so it can be
-    /// repeated after a failure. See docs/guide/entities-modelling.md.
+    /// repeated after a failure. It first waits for the cluster to start. See docs/guide/entities-modelling.md.
     /// </summary>
     /// <param name="progress">Is told after each batch that is stored.</param>
     /// <exception cref="RefusedException">Another entity has a unique value of a state.</exception>

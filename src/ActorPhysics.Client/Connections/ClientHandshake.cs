@@ -100,7 +100,9 @@ internal static class ClientHandshake
         string name = NodeName.Of(options.Tls!.NodeNamePattern, theirs.Node, theirs.Cluster);
         if (secure.RemoteCertificate is not X509Certificate2 shown || !shown.MatchesHostname(name, allowWildcards: false, allowCommonName: true))
         {
-            throw new DialException($"{address}: calls itself {theirs.Node}, and its certificate does not prove {name}: it has the wrong name.");
+            throw new DialException(
+                $"{address}: calls itself {theirs.Node}, and its certificate does not prove {name}. If the nodes have "
+                + "their own pattern of names, give it as --node-name-pattern, or as NodeNamePattern in code.");
         }
     }
 
@@ -154,7 +156,10 @@ internal static class ClientHandshake
             int received = await stream.ReadAsync(reader.GetReceiveMemory(), cancellation).ConfigureAwait(false);
             if (received == 0)
             {
-                throw new DialException($"{address}: closed the connection during the handshake.");
+                string hint = stream is SslStream
+                    ? ""
+                    : " If it uses TLS, give --ca, --certificate and --key, or Tls in code.";
+                throw new DialException($"{address}: closed the connection during the handshake.{hint}");
             }
 
             reader.Received(received);

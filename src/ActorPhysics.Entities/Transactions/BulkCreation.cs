@@ -42,8 +42,7 @@ internal sealed class BulkCreation(
                 : "Create entities on a node. A front end's classes may differ from those that the nodes store.");
         }
 
-        await entities.RequireKnownAsync(type, cancellation).ConfigureAwait(false);
-        await Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
+        await WaitForClusterAsync().ConfigureAwait(false);
         try
         {
             await foreach ((string id, object state) in states.WithCancellation(cancellation).ConfigureAwait(false))
@@ -63,6 +62,24 @@ internal sealed class BulkCreation(
         {
             await Task.WhenAll(_lines.Values.Select(static line => line.Sent))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>An import often begins with its node, whose failure would keep the others from founding.</summary>
+    private async Task WaitForClusterAsync()
+    {
+        while (true)
+        {
+            try
+            {
+                await entities.RequireKnownAsync(type, cancellation).ConfigureAwait(false);
+                await Caller.MapAsync(entities.Timeout, cancellation).ConfigureAwait(false);
+                return;
+            }
+            catch (RequestTimedOutException)
+            {
+                cancellation.ThrowIfCancellationRequested();
+            }
         }
     }
 

@@ -1,4 +1,6 @@
 using ActorPhysics.Entities;
+using ActorPhysics.Simulation.Plans;
+using ActorPhysics.Simulation.Processes;
 
 namespace ActorPhysics.Simulation.Tests.Trips;
 
@@ -103,6 +105,22 @@ public sealed class SetTests
         Assert.Equal(new CreateProgress(Created: 100, Skipped: 2001), again);
         Assert.Equal(again, reports[^1]);
         Assert.Equal([107, 2100], [world.Add("n7", 0), world.Add("n2100", 0)]);
+    });
+
+    [Fact]
+    public void Creating_waits_for_the_other_nodes_to_start() => Hotel.Play(world =>
+    {
+        SimulatedNode[] nodes = [.. world.Stage.Run.Nodes];
+        Array.ForEach(nodes, node => node.Crash());
+        nodes[0].Start(ProcessVersion.Same);
+        world.Stage.Pass(TimeSpan.FromSeconds(1));
+
+        Task<CreateProgress> import = world.Begin(
+            () => world.Client.States<PurseState>().CreateAllAsync([new PurseState { Coins = 1 }], _ => "first"));
+        world.Stage.Pass(TimeSpan.FromSeconds(45));
+        Array.ForEach(nodes[1..], node => node.Start(ProcessVersion.Same));
+
+        Assert.Equal(new CreateProgress(Created: 1, Skipped: 0), world.Stage.Await(import));
     });
 
     [Fact]

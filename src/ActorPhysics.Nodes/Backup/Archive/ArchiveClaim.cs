@@ -52,7 +52,9 @@ internal sealed class ArchiveClaim(ClientOptions client, ArchiveObjects archive,
             await LeaveNoteAsync(isRefused: true).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        throw new InvalidDataException($"The archive belongs to {whose}. Nothing is backed up to it: restore from it, or set an empty one.");
+        throw new InvalidDataException(
+            $"The archive belongs to {whose}. Nothing is backed up to it. Set an empty one, also after a restore. "
+            + "If this cluster should have the archive's data, restore from it first.");
     }
 
     /// <summary>
