@@ -167,7 +167,7 @@ public sealed class FanOutTripTests
         private Step Start(Reap reap)
         {
             State.Item = reap.Item;
-            return reap.Naps ? After(TimeSpan.FromSeconds(1), Deliver) : GoTo(Deliver);
+            return reap.Naps ? After(TimeSpan.FromSeconds(1 + (reap.Item % 16 * 0.1)), Deliver) : GoTo(Deliver);
         }
 
         private Step Deliver() => EndWith(State.Item);
