@@ -207,14 +207,21 @@ internal sealed class EntityShard(EntityRuntime runtime, HostedGroup group)
         }
     }
 
-    /// <summary>Each handler of a process begins with one item, which is read now to save it a turn of the loop.</summary>
+    /// <summary>
+    /// Each handler of a process begins with one item. It is read now, which saves a turn of the loop.
+    /// On a slow disk it is prefetched like any other.
+    /// </summary>
     public EntityItems ItemsOf(EntityTables tables, ByteString entity, EntityRow row)
     {
-        ReadItems? first = row.Collections.FirstOrDefault(static each => each.Name == StepItems.Main) is { } steps
-            ? new ReadItems { Collection = steps.Id, From = ByteString.CopyFromUtf8(StepItems.ProcessKey) }
-            : null;
-        Task<ItemPage>? page = first is null ? null : Task.FromResult(ItemRows.Read(tables, entity.Span, first));
-        return EntityItems.Of(row, read => read.Equals(first) ? page! : ReadItemsAsync(entity, read));
+        CollectionRow? steps = row.Collections.FirstOrDefault(static each => each.Name == StepItems.Main);
+        if (steps is null || Leader?.Prefetcher is not null)
+        {
+            return EntityItems.Of(row, read => ReadItemsAsync(entity, read));
+        }
+
+        var first = new ReadItems { Collection = steps.Id, From = ByteString.CopyFromUtf8(StepItems.ProcessKey) };
+        Task<ItemPage> page = Task.FromResult(ItemRows.Read(tables, entity.Span, first));
+        return EntityItems.Of(row, read => read.Equals(first) ? page : ReadItemsAsync(entity, read));
     }
 
     /// <summary>Reads items for a handler. The page has no version if the replica no longer leads. Callable from any thread.</summary>
