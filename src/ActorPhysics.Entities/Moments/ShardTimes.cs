@@ -11,7 +11,7 @@ namespace ActorPhysics.Entities.Moments;
 /// <param name="query">Any cheap query that every shard answers.</param>
 internal sealed class ShardTimes(EntityCaller caller, byte[] query, TimeLimit deadline)
 {
-    // No shard keeps this moment, and its refusal tells the time of its log.
+    // This moment is before the first entry of every log, and its refusal tells the log's time.
     private static readonly ReadLevel LongAgo = ReadLevel.At(new LogTime(ReadMoments.StepMs));
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
@@ -37,13 +37,13 @@ internal sealed class ShardTimes(EntityCaller caller, byte[] query, TimeLimit de
         }
     }
 
-    /// <summary>Null if the replica that answered may lack something that the strong read has seen.</summary>
+    /// <summary>Null if the replica tells no time, or may lack something that the strong read has seen.</summary>
     private async Task<LogTime?> ReadTimeAsync(ShardAnswer strong, CancellationToken cancellation)
     {
         try
         {
             await caller.Space.ReadShardsAsync(strong.Range, query, LongAgo, deadline.Remaining, cancellation).ConfigureAwait(false);
-            return LongAgo.Moment;
+            return null;
         }
         catch (SnapshotLostException refused)
         {

@@ -84,6 +84,7 @@ public sealed class UserCodeTests
     public void A_fork_that_throws_fails_snapshot_reads_and_nothing_else()
     {
         Assert.Equal(QueryOutcome.TooStale, ReadAt(0));
+        _replica.Shard.Now = 1;
         Add("Fork");
         _replica.Live(5_000);
 

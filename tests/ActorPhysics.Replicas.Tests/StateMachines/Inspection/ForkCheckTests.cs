@@ -41,7 +41,9 @@ public sealed class ForkCheckTests
     [InlineData(typeof(CopiesShallowly))]
     public void A_snapshot_read_sees_the_past(Type machine)
     {
-        Subject bank = Subject.Of(machine).Pay("a", 100);
+        Subject bank = Subject.Of(machine);
+        bank.Replica.Shard.Now = 1;
+        bank.Pay("a", 100);
         using var answer = new PooledBuffer();
         bank.State.QueryAt(default, Subject.Bytes(new Ask("a")), scope: null, answer);
         bank.Replica.Shard.Now = 3000;

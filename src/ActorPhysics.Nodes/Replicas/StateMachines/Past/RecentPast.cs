@@ -65,7 +65,12 @@ internal sealed class RecentPast(StateMachineDefinition definition, IReplicatedS
             return;
         }
 
-        if (ReadMoments.AtOrAfter(from) < to)
+        if (from == default)
+        {
+            // The past begins with the log's first entry.
+            _since = to;
+        }
+        else if (ReadMoments.AtOrAfter(from) < to)
         {
             if (MachineCopies.TryFork(definition, machine) is not { } copy)
             {
