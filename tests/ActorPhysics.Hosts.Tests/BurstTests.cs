@@ -93,21 +93,34 @@ public sealed class BurstTests
     [InlineData(Host.AkkaSql)]
     public async Task A_small_request_passes_a_burst_inside_an_Akka_cluster(Host host)
     {
+        const string Large = "large", Small = "small";
         const string Groups = "groups = [{ id = 1, name = main, members = [1] }, { id = 2, name = config, machine = config, members = [1] }]";
         await using HostCluster cluster = await new HostCluster(host, nodes: 2, Groups)
             .StartAsync();
-        var kv = new KvClient(cluster.SystemOf(2).GetActorPhysics().Client, Main);
-        await kv.PutAsync("large", new byte[500_000], CommandLine.Patience);
-        await kv.PutAsync("small", new byte[1], CommandLine.Patience);
+        ActorPhysicsClient client = cluster.SystemOf(2).GetActorPhysics().Client;
+        var kv = new KvClient(client, Main);
+        await WriteAsync(Large);
+        await WriteAsync(Small);
 
         // Each answer has a position in the order of arrival, and each write one in the log.
         int arrived = 0;
-        Task<int>[] reads = [.. Enumerable.Range(0, 60).Select(_ => ReadAsync("large"))];
-        Assert.True(await ReadAsync("small") < (await Task.WhenAll(reads)).Max() - 20);
+        int[] reads = await BurstAsync(60, ReadAsync);
+        Assert.InRange(reads[^1], 1, reads.Length - 21);
 
-        Task<Reply<KvResult>>[] writes = [.. Enumerable.Range(0, 40).Select(_ => kv.PutAsync("large", new byte[500_000], CommandLine.Patience).AsTask())];
-        Reply<KvResult> small = await kv.PutAsync("small", new byte[1], CommandLine.Patience);
-        Assert.True(small.Coordinate.Index < (await Task.WhenAll(writes))[^1].Coordinate.Index);
+        ulong[] writes = await BurstAsync(40, WriteAsync);
+        Assert.InRange(writes.Count(index => index > writes[^1]), 20, 40);
+
+        // The client takes no answer until it has every request, so the burst cannot end while this thread stalls.
+        Task<T[]> BurstAsync<T>(int count, Func<string, Task<T>> request)
+        {
+            lock (client.GetCore().Gate)
+            {
+                return Task.WhenAll([.. Enumerable.Repeat(Large, count).Append(Small).Select(request)]);
+            }
+        }
+
+        async Task<ulong> WriteAsync(string key) =>
+            (await kv.PutAsync(key, new byte[key == Large ? 500_000 : 1], CommandLine.Patience)).Coordinate.Index.Value;
 
         async Task<int> ReadAsync(string key)
         {
