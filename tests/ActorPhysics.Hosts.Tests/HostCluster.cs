@@ -192,10 +192,12 @@ internal sealed class HostCluster(Host host, int nodes = 3, string settings = ""
     }
 
     /// <summary>Waits until the config group can place replicas on every node.</summary>
-    public async Task UntilRegisteredAsync()
+    public Task UntilRegisteredAsync() => UntilRegisteredAsync(nodes);
+
+    public async Task UntilRegisteredAsync(int count)
     {
         var control = new ControlClient(await ConnectAsync());
-        await UntilAsync(async () => (await control.NodesAsync()).Count(each => each.Node.TakesReplicas) == nodes);
+        await UntilAsync(async () => (await control.NodesAsync()).Count(each => each.Node.TakesReplicas) == count);
     }
 
     /// <summary>Runs <c>actorphysics</c> against the cluster.</summary>

@@ -45,9 +45,13 @@ public sealed class LostHistoryCallTests : IDisposable
     [Trait(TestLevel.Name, TestLevel.Full)]
     public async Task A_new_shard_raises_its_version_before_its_first_call_although_a_founder_is_down()
     {
-        await using HostCluster cluster = await StartAsync(Host.Standalone, nodes: 3);
-        await cluster.UntilRegisteredAsync();
+        // The shards are made when the third node registers, so node 3 never reports its version to them.
+        await using HostCluster cluster = ClusterOf(Host.Standalone, nodes: 3);
+        cluster.Overrides = _ => "actorphysics.config { absent-after = 1 h, repair-after = 1 h }";
+        await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(3));
+        await cluster.UntilRegisteredAsync(count: 2);
         await cluster.KillAsync(3);
+        await cluster.StartAsync(2);
 
         await BuyAsync(cluster, "first");
 
@@ -117,15 +121,17 @@ public sealed class LostHistoryCallTests : IDisposable
     private Task UntilCalledAsync(string destination, string order) => HostCluster.UntilAsync(
         () => Task.FromResult(_calls.Any(call => call.Destination == destination && call.Order == order)));
 
-    private Task<HostCluster> StartAsync(Host host, int nodes) =>
-        new HostCluster(host, nodes, $"group-defaults.members = [{string.Join(',', Enumerable.Range(1, nodes))}]")
+    private Task<HostCluster> StartAsync(Host host, int nodes) => ClusterOf(host, nodes).StartAsync();
+
+    private HostCluster ClusterOf(Host host, int nodes) =>
+        new(host, nodes, $"group-defaults.members = [{string.Join(',', Enumerable.Range(1, nodes))}]")
         {
             Machines = (_, machines) => machines.AddEntity<Buyer>("buyer"),
             Effects = (_, effects) => effects
                 .AddService<Notice>("cards", (notice, key, _) => Note("cards", notice, key))
                 .AddService<Notice>("mail", (notice, key, _) => Note("mail", notice, key))
                 .SetPolicy("mail", new DestinationPolicy { AfterRewind = AfterRewind.Send }),
-        }.StartAsync();
+        };
 
     private Task Note(string destination, Notice notice, string key)
     {
