@@ -13,7 +13,7 @@ public sealed class FullCheckKeyTests(FullCheckKeyTests.PassedCheckout checkout)
     [InlineData("src/ActorPhysics.Contracts/New.cs", "seeds-world vote-forgotten Wire.Tests", "Protocol.Tests kubernetes")]
     [InlineData("src/ActorPhysics.Cli/Mutants/MutantRun.cs", "vote-forgotten copy-misses-deletion", "Entities.Tests")]
     [InlineData("src/ActorPhysics.AspNetCore/New.cs", "samples", "Akka.Tests")]
-    [InlineData("hocon/actorphysics.reference.conf", "seeds-groups", "Wire.Tests")]
+    [InlineData("hocon/actorphysics.reference.conf", "seeds-groups", "Protocol.Tests")]
     [InlineData("tests/scenarios/simulation/new.scenario", "Simulation.Tests", "seeds-groups")]
     [InlineData("tests/ActorPhysics.Client.Tests/Fakes/ManualClock.cs", "Hosting.Tests archive-takes-foreign-point", "copy-misses-deletion")]
     [InlineData("tests/mutants/vote-forgotten.mutant", "vote-forgotten Cli.Tests", "cliff-not-seen seeds-groups")]

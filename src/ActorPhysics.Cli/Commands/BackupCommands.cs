@@ -208,7 +208,7 @@ internal static class BackupCommands
 
         foreach ((_, string reason) in unfinished ?? [])
         {
-            Console.WriteLine(TerminalText.Escape($"to settle: {reason}"));
+            Console.WriteLine(TerminalText.Escape($"to finish: {reason}"));
         }
 
         if (settings is not null)

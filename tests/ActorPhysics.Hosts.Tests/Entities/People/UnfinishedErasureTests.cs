@@ -74,7 +74,7 @@ public sealed class UnfinishedErasureTests
     private static async Task AssertNamedAsync(params string[] source)
     {
         string report = (await CommandLine.RunAsync(["restore", .. source, "--verify"])).Output;
-        Assert.Contains("to settle: person/anna", report);
+        Assert.Contains("to finish: person/anna", report);
         Assert.Contains("person/ben", report);
         Assert.DoesNotContain("cleo", report);
     }

@@ -43,7 +43,7 @@ public sealed class RestoredWorkTests : IDisposable
         }
 
         CliResult restore = await UnpackAsync(["--erasures-from", PathOf("later.backup"), .. isHeld ? ["--hold"] : Array.Empty<string>()]);
-        Assert.Contains("to settle: payer/c", restore.Output);
+        Assert.Contains("to finish: payer/c", restore.Output);
         await using HostCluster cluster = await StartAsync<Levy>(host, restore: restore);
         Assert.Contains("can only be dropped", (await cluster.RunAsync("outbox", "requeue", "--all")).Errors);
         if (!isHeld)
