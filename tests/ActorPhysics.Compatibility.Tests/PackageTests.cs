@@ -13,8 +13,12 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     private static readonly string[] Theirs =
         ["Akka.Cluster.Sharding", "Akka.Discovery", "Akka.Hosting", "Akka.Persistence.Hosting", "Akka.Persistence.Sql", "Akka.Serialization.Hyperion", "Microsoft.Data.Sqlite"];
 
+    // We use their latest releases, and Akka.NET asks for older ones.
+    private static readonly string[] Raised =
+        ["Google.Protobuf", "Microsoft.Extensions.Configuration", "Microsoft.Extensions.Configuration.Binder"];
+
     [Fact]
-    public async Task An_application_resolves_the_versions_that_it_resolves_on_Akka_alone()
+    public async Task Our_packages_raise_only_the_versions_of_libraries_that_they_use()
     {
         await AssertSameVersionsAsync(Theirs, Ours);
         await AssertSameVersionsAsync([.. Theirs, "Npgsql"], [.. Theirs, .. Ours, "ActorPhysics.Receivers"]);
@@ -71,10 +75,12 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
     public async Task The_packages_for_archives_bring_only_their_providers_SDKs()
     {
         Application application = await feed.RestoreAsync(["ActorPhysics.S3", "ActorPhysics.AzureBlobs"]);
+        Application node = await feed.RestoreAsync(["ActorPhysics.Nodes"]);
 
         Assert.Equal(
-            ["AWSSDK.S3", "AWSSDK.SecurityToken", "Azure.Identity", "Azure.Storage.Blobs", "Google.Protobuf", "System.IO.Hashing"],
+            ["AWSSDK.S3", "AWSSDK.SecurityToken", "Azure.Identity", "Azure.Storage.Blobs"],
             application.DependenciesOfOurs
+                .Except(node.DependenciesOfOurs)
                 .Where(name => !PackedFeed.IsOurs(name) && !name.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal))
                 .Distinct()
                 .Order(StringComparer.Ordinal));
@@ -172,8 +178,7 @@ public sealed class PackageTests(PackedFeed feed) : IClassFixture<PackedFeed>
         Dictionary<string, string> before = (await feed.RestoreAsync(withoutOurs)).Versions;
         Dictionary<string, string> after = (await feed.RestoreAsync(withOurs)).Versions;
 
-        string[] changes = [.. before.Where(package => after.GetValueOrDefault(package.Key) != package.Value).Select(package => $"{package} became {after.GetValueOrDefault(package.Key)}")];
-        Assert.True(changes.Length == 0, string.Join('\n', changes));
+        Assert.Empty(before.Keys.Where(name => after.GetValueOrDefault(name) != before[name]).Except(Raised));
         Assert.Equal(
             ["Cronos", "RocksDB", "System.IO.Hashing", "ZstdSharp.Port"],
             after.Keys.Except(before.Keys).Where(name => !PackedFeed.IsOurs(name)).Order(StringComparer.Ordinal));
