@@ -44,14 +44,16 @@ public sealed class BackupTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    [Fact]
-    public async Task Writes_resume_when_the_backup_stalls_and_its_cut_is_then_refused()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Writes_resume_when_the_backup_stalls_and_its_cut_is_then_refused(bool isRestorePoint)
     {
         // An entry with digests could otherwise be under way during the short pause.
         await using TestCluster cluster = await new TestCluster(nodes: 1, "result-check.mode = off").StartAsync();
         ActorPhysicsClient client = await cluster.ConnectAsync();
         await client.PutAsync("key", "before");
-        var cut = new ClusterCut(client, CancellationToken.None);
+        var cut = new ClusterCut(client, CancellationToken.None) { PositionsOnly = isRestorePoint };
         Assert.True(await cut.CaptureAsync(pauseMs: 100));
 
         await client.PutAsync("key", "after");

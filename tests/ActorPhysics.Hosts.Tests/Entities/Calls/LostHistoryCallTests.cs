@@ -104,7 +104,7 @@ public sealed class LostHistoryCallTests : IDisposable
             () => health);
         Assert.Contains("Delivery to 'cards' is held", health, StringComparison.Ordinal);
         Assert.Contains("actorphysics waiting release --all", health, StringComparison.Ordinal);
-        Assert.Matches(@"queue cards: \d pending.*paused", await cluster.SucceedsAsync("outbox"));
+        Assert.Matches(@"queue cards: \d pending.*held", await cluster.SucceedsAsync("outbox"));
         Assert.DoesNotContain(_calls, call => call is ("cards", "after", _));
 
         await cluster.SucceedsAsync("waiting", "release", "--destination", "cards");
