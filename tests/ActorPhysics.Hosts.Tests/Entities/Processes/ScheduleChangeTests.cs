@@ -16,7 +16,10 @@ public sealed class ScheduleChangeTests
     [Fact]
     public async Task Beside_a_canary_the_times_and_the_message_are_those_of_the_leader()
     {
-        await using HostCluster cluster = await new HostCluster(Host.Standalone)
+        // With several shards, the planner would move their leaders back.
+        const string OneShard =
+            "spaces = [ { name = entities, machine = entities, shards = 1, replicas = 3, storage = disk } ]";
+        await using HostCluster cluster = await new HostCluster(Host.Standalone, settings: OneShard)
         {
             Machines = (node, machines) => machines.AddEntity<Bill>("bill")
                 .AddSchedule<Bill>("fee", node == 3 ? EverySecond : Yearly, "UTC", _ => (node == 3 ? "often" : "yearly", new Discount(1))),
@@ -30,7 +33,6 @@ public sealed class ScheduleChangeTests
 
         Assert.Null(await BillsOf(cluster).GetAsync("yearly"));
 
-        // The planner may move a leader back.
         Task LeadAsync(ulong node, string times) => HostCluster.UntilAsync(async () =>
         {
             foreach (var shard in (await cluster.StatusAsync(1)).Groups.Where(group => group.Name.StartsWith("entities", StringComparison.Ordinal)))
