@@ -33,6 +33,8 @@ public sealed class HandoffTests
         Assert.Equal(CommandStatus.WrongShard, _giver.Note("m", 4).Status);
         Assert.Equal(CommandStatus.WrongShard, _taker.Note("m", 5).Status);
         Assert.Equal(CommandStatus.Applied, _giver.Note("a", 6).Status);
+        Assert.True(_giver.State.Queries.IsReadable("a"u8));
+        Assert.False(_giver.State.Queries.IsReadable("m"u8));
 
         byte[] parcel = _giver.Parcel(order);
         _taker.TakeIn(_giver.Carry(order), parcel.AsSpan(0, 10));
