@@ -131,7 +131,7 @@ base_mib() { # its place
   local name=$(ls "$data/archive/bases" | sed -n "$1p")
   du -smc "$data/archive/parts/${name%-*}"-* | tail -n 1 | cut -f 1
 }
-# A line from a backup also has its time, collections, timers and a digest of its work.
+# A line from a backup also has its time, collections, timers and pending work.
 last_order() { cli entities get order 50-$orders --json "$@" | jq 'del(.asOf, .collections, .timers, .work)'; }
 step_bases() {
   settings=(Physics__Archive="$data/archive")
