@@ -62,6 +62,7 @@ public sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
         EffectDeliverers registered, EffectDeliverers configured, NodePorts ports)
     {
         (Options, Local, Machines, Ports) = (options, local, machines, ports);
+        JobPace = new JobPace(ClientPressure);
         Catalog = new MachineCatalog(options, machines, ports.StoreFolder, ports.Store);
         StartupChecks.Run(options, Catalog, ports.Logger);
         Origins = new GroupOrigins(options, ports.Registry);
@@ -182,6 +183,8 @@ public sealed class NodeCore : ISupervisionListener, IReportRoad, IDisposable
     internal CapacityMonitor Capacity { get; }
 
     internal ClientPressure ClientPressure { get; } = new();
+
+    internal JobPace JobPace { get; }
 
     internal LoopWaits Waits => field ??= new LoopWaits(Ports.Sensors.Waits);
 

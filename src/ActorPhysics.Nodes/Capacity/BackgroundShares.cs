@@ -10,7 +10,7 @@ internal static class BackgroundShares
 
     public static int SlotsOfMessages(this Pressure pressure, int slots) => pressure == Pressure.None ? slots : Math.Max(1, slots / 8);
 
-    /// <summary>Imports and sweeps rest for so many times as long as they have worked. Clients wait behind their commits.</summary>
+    /// <summary>Imports, sweeps and jobs rest for so many times as long as they have worked.</summary>
     public static uint RestFactorOfRewrites(this Pressure pressure) => pressure switch
     {
         Pressure.None => 0,
@@ -23,5 +23,5 @@ internal static class BackgroundShares
     /// <summary>Copies and backups keep half of the time, because a split may be what ends the overload.</summary>
     public static TimeSpan RestAfterCopy(this Pressure pressure, TimeSpan worked) => pressure == Pressure.Waiting ? Bounded(worked) : TimeSpan.Zero;
 
-    private static TimeSpan Bounded(TimeSpan rest) => rest < LongestRest ? rest : LongestRest;
+    public static TimeSpan Bounded(TimeSpan rest) => rest < LongestRest ? rest : LongestRest;
 }

@@ -201,6 +201,7 @@ internal abstract class HostedGroup(NodeCore node, GroupOrigin origin, ReplicaSe
             Latency = Node.Evidence.Journal,
             Waits = Node.Ports.Sensors.Waits,
             Pauses = Node.Pauses,
+            Jobs = Node.JobPace,
 
             // The config group finds the stray replicas of spaces.
             KnownNodes = Origin.Charter is null ? () => Node.Directory.Others : null,

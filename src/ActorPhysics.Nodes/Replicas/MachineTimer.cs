@@ -1,13 +1,14 @@
 using ActorPhysics.Core.Coordinates;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Machines;
+using ActorPhysics.Nodes.Capacity;
 using ActorPhysics.Protocol.Line;
 using ActorPhysics.Wire.Commands;
 
 namespace ActorPhysics.Nodes.Replicas;
 
 /// <summary>Has the leader log its time when an <see cref="ITimedMachine"/> has work due, one entry at a time. It also wakes a quiescent group.</summary>
-internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, WakeTimer timer)
+internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, WakeTimer timer, JobPace? jobs)
 {
     private const ulong ShortestWaitMs = 50;
 
@@ -22,12 +23,13 @@ internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, Wa
 
     // When the entry that is under way was proposed; null once it is applied.
     private MonotonicTime? _proposedAt;
-    private MonotonicTime _restsUntil;
+    private bool _isStepOfJob;
+    private MonotonicTime _restsForGroupUntil;
+    private MonotonicTime _restsForNodeUntil;
 
     /// <summary>Call at the end of each batch.</summary>
     public void Review()
     {
-        NoteEndOfStep();
         if (engine.Role != LineRole.Leader || engine.Halt is not null || engine.State.Machine is not ITimedMachine { NextDue: var due } || due == LogTime.Never)
         {
             return;
@@ -41,9 +43,12 @@ internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, Wa
         }
 
         // A job is due at once, and would take every turn. Entries that are not its own show that calls are waiting.
-        if (due == default && clock.Now < _restsUntil && engine.Boundaries.Appended > _proposed.Index)
+        MonotonicTime restsUntil = engine.Boundaries.Appended > _proposed.Index
+            ? MonotonicTime.Max(_restsForNodeUntil, _restsForGroupUntil)
+            : _restsForNodeUntil;
+        if (due == default && clock.Now < restsUntil)
         {
-            timer.FireWithin(_restsUntil - clock.Now);
+            timer.FireWithin(restsUntil - clock.Now);
             return;
         }
 
@@ -53,17 +58,23 @@ internal sealed class MachineTimer(ReplicaEngine engine, IReplicaClock clock, Wa
         {
             engine.Propose(CommandKind.NoteTime, []);
             _proposed = (engine.Epoch, engine.Boundaries.Appended);
-            _proposedAt = clock.Now;
+            (_proposedAt, _isStepOfJob) = (clock.Now, due == default);
         }
     }
 
-    private void NoteEndOfStep()
+    /// <param name="taken">For how long the replica has just applied entries.</param>
+    public void OnApplied(TimeSpan taken)
     {
         if (_proposedAt is { } began && _proposed.Index <= engine.State.Applied.Index)
         {
             TimeSpan rest = (clock.Now - began) * RestPerStep;
-            _restsUntil = clock.Now + (rest < LongestRest ? rest : LongestRest);
+            _restsForGroupUntil = clock.Now + (rest < LongestRest ? rest : LongestRest);
             _proposedAt = null;
+            if (_isStepOfJob && jobs is not null)
+            {
+                // Every member takes the step, and this node takes those of the other leaders.
+                _restsForNodeUntil = jobs.EndStep(taken * engine.Configurations.Newest.Members.Length, clock.Now);
+            }
         }
     }
 }

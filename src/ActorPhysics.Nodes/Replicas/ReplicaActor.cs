@@ -12,6 +12,7 @@ using ActorPhysics.Core.Space;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Machines;
 using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Capacity;
 using ActorPhysics.Nodes.Replicas.Capacity;
 using ActorPhysics.Nodes.Replicas.Codecs;
 using ActorPhysics.Nodes.Replicas.ControlPlane;
@@ -60,6 +61,8 @@ internal sealed record ReplicaHost(
     internal Func<IEnumerable<NodeId>>? KnownNodes { get; init; }
 
     internal PausePoints? Pauses { get; init; }
+
+    internal JobPace? Jobs { get; init; }
 }
 
 /// <summary>
@@ -130,7 +133,9 @@ internal sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
         ArchiveHold = replica.MaxHeldLogBytes > 0 ? new ArchiveHold(_engine, replica) : null;
         _digests = _engine.Results is null ? null : new LeaderDigests(_engine, replica.Options, new WakeTimer(this, settings.Loop), new WakeTimer(this, settings.Loop));
         _quarantines = new QuarantineRequests(Replica, _engine, host);
-        _machineTimer = recovered.State.Machine is ITimedMachine ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop)) : null;
+        _machineTimer = recovered.State.Machine is ITimedMachine
+            ? new MachineTimer(_engine, host.Clock, new WakeTimer(this, settings.Loop), host.Jobs)
+            : null;
         _rewinder = new TimeRewinder(_engine, new WakeTimer(this, settings.Loop));
         _compactor = replica.Capacity is { } capacity ? new Compactor(_engine, capacity, replica, new WakeTimer(this, settings.Loop)) : null;
     }
@@ -368,7 +373,9 @@ internal sealed class ReplicaActor : Actor<ReplicaMail>, ILoopWork
             case ApplyMail:
                 MonotonicTime began = _clock.Now;
                 _applying.OnTurn();
-                _compactor?.Checkpoints?.OnApplied(_clock.Now.Since(began));
+                TimeSpan taken = _clock.Now.Since(began);
+                _compactor?.Checkpoints?.OnApplied(taken);
+                _machineTimer?.OnApplied(taken);
                 break;
             case JournalMail journal:
                 _log.OnNews(journal, _engine);

@@ -7,6 +7,7 @@ using ActorPhysics.Core.Membership;
 using ActorPhysics.Core.Quorums;
 using ActorPhysics.Core.Time;
 using ActorPhysics.Machines.Runtime;
+using ActorPhysics.Nodes.Capacity;
 using ActorPhysics.Nodes.Replicas;
 using ActorPhysics.Nodes.Replicas.Capacity;
 using ActorPhysics.Nodes.Replicas.Codecs;
@@ -37,7 +38,7 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
     /// <param name="keys">What a group of a space begins with.</param>
     public ReplicaWorld(
         int voters, StateMachineDefinition? machine = null, KeysAtBirth? keys = null, LineOptions? options = null, INodeCapacity? capacity = null,
-        LogCache? cache = null, string? unread = null, ResultCheckSettings? resultCheck = null)
+        LogCache? cache = null, string? unread = null, ResultCheckSettings? resultCheck = null, JobPace? jobs = null)
     {
         ReplicaId[] replicas = [.. Enumerable.Range(1, voters).Select(id => new ReplicaId((ulong)id))];
         Configuration = GroupConfiguration.Create(
@@ -54,7 +55,8 @@ internal sealed class ReplicaWorld : ITransport<LineMessage>, ILoadAwareTranspor
         Journal.Replay(new JournalStreamId(Configuration.Group, replicas[0]));
         Actor = new ReplicaActor(
             ActorSettings.WithDefaults(new ActorName("r1"), Loop, Supervisor), settings, recovered,
-            new ReplicaHost(Journal, new NoSnapshots(this), this, this, this, this, this), randomSeed: 42);
+            new ReplicaHost(Journal, new NoSnapshots(this), this, this, this, this, this) { Jobs = jobs },
+            randomSeed: 42);
         Actor.Start();
         Loop.RunUntilIdle();
     }
