@@ -50,17 +50,15 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
         return new EntityPage<TState>(items, Next: null);
     }
 
+    /// <summary>All batches show one moment, so no entity moves while they are read.</summary>
     public async IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         _examined = 0;
         _matched = 0;
-
-        // An entity that changes may move ahead of the reader.
-        HashSet<UInt128>? met = union.HasFixedPlaces ? null : [];
         await foreach (QueryBatch batch in ReadBatchesAsync(ByteString.Empty, FirstStreamRows, shared: null, cancellation).ConfigureAwait(false))
         {
             var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
-            Fill(items, batch, limit: int.MaxValue, met);
+            Fill(items, batch, limit: int.MaxValue, met: null);
             foreach (KeyValuePair<string, TState> item in items)
             {
                 cancellation.ThrowIfCancellationRequested();

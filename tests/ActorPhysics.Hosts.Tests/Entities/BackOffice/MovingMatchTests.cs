@@ -9,11 +9,11 @@ namespace ActorPhysics.Hosts.Tests.Entities.BackOffice;
 [Trait(TestLevel.Name, TestLevel.Gate)]
 public sealed class MovingMatchTests
 {
-    // More than the first batch of a loop holds.
-    private static readonly string[] Ids = [.. Enumerable.Range(0, 600).Select(i => $"{i:000}")];
+    // A loop reads up to 1,000 matches whole before it yields the first.
+    private static readonly string[] Ids = [.. Enumerable.Range(0, 1100).Select(i => $"{i:0000}")];
 
     [Fact]
-    public async Task A_loop_meets_none_twice_and_misses_none_if_an_index_has_only_the_compared_member()
+    public async Task A_loop_meets_none_twice_and_misses_none()
     {
         await using HostCluster cluster = await Customers.StartAsync(Host.Standalone, machines => machines.AddEntity<Holder<Parcel>>("parcel"));
         EntityClient entities = cluster.EntitiesOf(1);
@@ -21,7 +21,7 @@ public sealed class MovingMatchTests
         await MoveAllAsync(rank: 1);
 
         Assert.Equal(Ids, await ReadWhileAllMoveAsync(sent.OrderBy(parcel => parcel.Rank), rank: 2));
-        Assert.Equal(Ids, await ReadWhileAllMoveAsync(sent, rank: 0));
+        Assert.Equal(Ids, await ReadWhileAllMoveAsync(sent.OrderBy(parcel => parcel.Rank), rank: 0));
 
         Task MoveAllAsync(int rank) =>
             Task.WhenAll(Ids.Select(id => entities.Get<Holder<Parcel>>(id).AskAsync(new Parcel { IsSent = true, Rank = rank })));

@@ -13,6 +13,7 @@ namespace ActorPhysics.Hosts.Tests.Entities.Processes;
 public sealed class RestoredWorkTests : IDisposable
 {
     private const string Settings = "effects { max-backoff = 500 ms, max-attempts = 100000 }\ngroup-defaults.members = [1]";
+    private const string Refund = "refund";
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("restored-");
     private readonly ConcurrentQueue<(string Payer, string Key)> _charges = [];
@@ -51,7 +52,18 @@ public sealed class RestoredWorkTests : IDisposable
             await cluster.SucceedsAsync("outbox", "resume", "--all");
             await cluster.ReleaseAsync();
             await UntilListedAsync(cluster, "levy", "over payer/c", "over payer/d", "over payer/e");
-            await HostCluster.UntilAsync(() => Task.FromResult(!_charges.IsEmpty));
+
+            // The answers to a's own call and to that of the job must wait, or their handler makes a refund.
+            string outbox = "";
+            await Eventually.HoldsAsync(HaveAnswersComeAsync, () => outbox);
+            Assert.DoesNotContain(_charges, charge => charge.Payer == Refund);
+
+            async Task<bool> HaveAnswersComeAsync()
+            {
+                outbox = await cluster.SucceedsAsync("outbox");
+                return _charges.Any(charge => charge.Payer == Refund)
+                    || outbox.Split('\n').Count(line => line.Contains("payer/a > payer/a")) == 2;
+            }
         }
 
         string lines = await cluster.SucceedsAsync("entities", "export", "payer", "--backup", Backup);
@@ -150,7 +162,17 @@ public sealed class RestoredWorkTests : IDisposable
             }
         }
 
-        public void Handle(Answer<Debit, string> _) => State.Paid++;
+        public void Handle(Answer<Debit, string> _)
+        {
+            if (Exists)
+            {
+                State.Paid++;
+            }
+            else
+            {
+                Call("cards", new Debit(Refund));
+            }
+        }
 
         public void Handle(PayByMessage _) => Send<Payer>(Id, new AddPaid(1));
 
