@@ -50,15 +50,17 @@ internal sealed class QueryReader<TState>(EntityStates<TState> states, QueryUnio
         return new EntityPage<TState>(items, Next: null);
     }
 
-    /// <summary>All batches show one moment, so no entity moves while they are read.</summary>
     public async IAsyncEnumerable<KeyValuePair<string, TState>> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         _examined = 0;
         _matched = 0;
+
+        // Within a transaction, its own calls may move an entity ahead of the reader.
+        HashSet<UInt128>? met = union.HasFixedPlaces ? null : [];
         await foreach (QueryBatch batch in ReadBatchesAsync(ByteString.Empty, FirstStreamRows, shared: null, cancellation).ConfigureAwait(false))
         {
             var items = new OrderedDictionary<string, TState>(StringComparer.Ordinal);
-            Fill(items, batch, limit: int.MaxValue, met: null);
+            Fill(items, batch, limit: int.MaxValue, met);
             foreach (KeyValuePair<string, TState> item in items)
             {
                 cancellation.ThrowIfCancellationRequested();
