@@ -36,16 +36,20 @@ public sealed class CallAllocationTests
             && group.MachineVersion > 1
             && group.MachineVersion == group.SupportedMachineVersion));
 
-        await AssertAtMostAsync(kib: 13, entities.Get<Order>("small"), new Count(Lines: 1, By: 0));
-        await AssertAtMostAsync(kib: 19, entities.Get<Order>("small"), new Count(Lines: 1, By: 1));
-        await AssertAtMostAsync(kib: 150, entities.Get<Order>("large"), new Count(Lines: 500, By: 1));
+        long read = await LeastKiBAsync(entities.Get<Order>("small"), new Count(Lines: 1, By: 0));
+        long change = await LeastKiBAsync(entities.Get<Order>("small"), new Count(Lines: 1, By: 1));
+        long largeChange = await LeastKiBAsync(entities.Get<Order>("large"), new Count(Lines: 500, By: 1));
+
+        Assert.InRange(read, 1, 13);
+        Assert.InRange(change, 1, 19);
+        Assert.InRange(largeChange, 1, 150);
     }
 
     /// <summary>Background work only adds to a count, so the least one is the call's own.</summary>
-    private static async Task AssertAtMostAsync(int kib, EntityRef order, Count request)
+    private static async Task<long> LeastKiBAsync(EntityRef order, Count request)
     {
         long least = long.MaxValue;
-        for (int i = 0; i < 2000 && least / 1024 > kib; i++)
+        for (int i = 0; i < 30; i++)
         {
             // A call may still allocate after its reply, so two are counted together.
             long before = GC.GetTotalAllocatedBytes(precise: true);
@@ -54,7 +58,7 @@ public sealed class CallAllocationTests
             least = Math.Min(least, (GC.GetTotalAllocatedBytes(precise: true) - before) / 2);
         }
 
-        Assert.InRange(least / 1024, 1, kib);
+        return least / 1024;
     }
 
     private sealed record Count(int Lines, int By) : IRequest<int>;
