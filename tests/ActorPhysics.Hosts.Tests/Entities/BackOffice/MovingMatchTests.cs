@@ -22,6 +22,7 @@ public sealed class MovingMatchTests
 
         Assert.Equal(Ids, await ReadWhileAllMoveAsync(sent.OrderBy(parcel => parcel.Rank), rank: 2));
         Assert.Equal(Ids, await ReadWhileAllMoveAsync(sent.OrderBy(parcel => parcel.Rank), rank: 0));
+        Assert.Equal(Ids, await ReadWhileAllMoveAsync(sent, rank: -1));
 
         Task MoveAllAsync(int rank) =>
             Task.WhenAll(Ids.Select(id => entities.Get<Holder<Parcel>>(id).AskAsync(new Parcel { IsSent = true, Rank = rank })));
